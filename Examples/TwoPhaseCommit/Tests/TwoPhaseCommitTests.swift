@@ -26,7 +26,7 @@ private func commit(storesCommits: Bool) async throws {
 @Test("All nodes decide alike", .simulated(seeds: 1...50))
 func decidesAlike() async throws { try await commit(storesCommits: true) }
 
-@Test("A coordinator that does not store its commits is found out")
+@Test("The simulation detects a coordinator that does not persist its commits")
 func findsTheBug() async throws {
   var found: [String] = []
   for seed: UInt64 in 1...50 {
@@ -35,7 +35,7 @@ func findsTheBug() async throws {
     }
   }
   // The documentation shows this failure.
-  let page = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../docs/your-own-nodes.md")
+  let page = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../docs/how-to/your-own-nodes.md")
     .standardized
   let first = try #require(found.first)
   #expect(try String(contentsOf: page, encoding: .utf8).contains(first))

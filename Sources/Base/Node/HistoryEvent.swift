@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// One event of a client history. Times are virtual and the same for all processes.
+/// One event of a client history. Timestamps use the global virtual clock.
 @usableFromInline package struct HistoryEvent: Hashable, Sendable {
   @usableFromInline package enum Kind: Hashable, Sendable {
     case invoke
@@ -11,17 +11,17 @@ import FaultlineTelemetry
   @usableFromInline package var operation: UInt64
   @usableFromInline package var kind: Kind
   @usableFromInline package var at: Instant
-  /// The index of the client process in the recording's processes.
+  /// The index of the client in the recording's process list.
   @usableFromInline package var process: Int
   @usableFromInline package var name: StaticText
   /// The arguments of an invocation or the results of an outcome, in order.
   @usableFromInline package var fields: [Field]
 
-  /// The error of an operation that was still open when the run ended.
+  /// The error recorded for an operation that was still pending when the run ended.
   package static let runEnded: StaticText = "run ended"
 
-  /// Whether the operation was still open when the run ended, which says nothing about the service.
-  package var isCutShort: Bool {
+  /// Whether the operation was still pending when the run ended. This does not indicate a service failure.
+  package var wasPendingAtEnd: Bool {
     kind == .outcome(.info) && fields.contains { $0.value == .text(Self.runEnded.description) }
   }
 

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The source of a workload's requests. Each request depends only on its `number` and on the choices, so that two runs
-/// have the same requests whatever else differs.
+/// Generates a workload's requests. Each request depends only on `number` and `choices`, so changing other parts of
+/// a run does not change the requests.
 public protocol RequestSource: Sendable {
   associatedtype Request: RecordedOperation
   associatedtype Response: RecordedOutcome
@@ -10,10 +10,12 @@ public protocol RequestSource: Sendable {
   func request(number: UInt64, choices: Choices) -> Request
 }
 
-/// A source whose requests stand for other operations, as a list of amounts can stand for a counter.
-package protocol RestatingSource {
-  /// Changes the events of the requests into those of the operations.
-  func restate(_ history: inout [HistoryEvent])
+/// A request source that implements higher-level operations with simpler requests, and rewrites the history to show
+/// those operations. For example, it may implement a counter as a list of increments.
+package protocol HistoryRewritingSource {
+  /// Rewrites `history` so that its events describe the workload's operations instead of the lower-level requests
+  /// that implement them.
+  func rewriteHistory(_ history: inout [HistoryEvent])
 }
 
 /// How an operation ended, in Jepsen's terms: `ok` if it took effect, `fail` if it did not and never will, and `info`
@@ -23,7 +25,7 @@ public enum OutcomeKind: String, Sendable, CaseIterable {
 }
 
 public protocol RecordedOperation: Sendable {
-  /// The operation's name and its arguments, as shown in a history.
+  /// The operation's name, as shown in a history.
   var name: StaticText { get }
   var arguments: [(name: StaticText, value: Value)] { get }
   func fold(into digest: inout Digest)

@@ -1,105 +1,111 @@
 import FaultlineLanguage
 import Foundation
 
-/// The commands that scenarios name: a program and its arguments.
-package enum CommandWords {
-  /// The folders of installed software.
+/// Resolves the paths in a scenario's command lines, each an executable followed by its arguments.
+package enum CommandResolver {
+  /// The system directories in which software is installed.
   package static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
 
-  /// Finds the program that a scenario names, and makes paths absolute, because each process runs in a folder of its own.
+  /// Locates a command's executable and makes its paths absolute, because each process runs in its own directory.
   ///
-  /// The first word is the path of an executable file, or the name of a program that the shell would find. It and all
-  /// other words that name an existing file are relative to `folder`.
+  /// The first element is either a path to an executable or a name to look up in `PATH`. That path, and any
+  /// argument that names an existing file, is resolved relative to `directory`.
   ///
   /// - Returns: nil if there is no such program.
-  package static func resolve(_ words: [String], in folder: String) -> [String]? {
-    let paths = words.map { word in
-      let path = absolutePath(word, in: folder)
-      return !word.isEmpty && FileManager.default.fileExists(atPath: path) ? path : word
+  package static func resolve(_ arguments: [String], in directory: String) -> [String]? {
+    let paths = arguments.map { argument in
+      let path = absolutePath(argument, in: directory)
+      return !argument.isEmpty && FileManager.default.fileExists(atPath: path) ? path : argument
     }
-    guard let name = words.first, !name.isEmpty else { return nil }
+    guard let name = arguments.first, !name.isEmpty else { return nil }
     let searched = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
     let candidates = name.contains("/") ? [paths[0]] : searched
     guard let program = candidates.first(where: { isProgram($0) }) else { return nil }
     return [program] + paths.dropFirst()
   }
 
-  /// The inverse of `resolve`: the words as a scenario in `folder` has them, so that it can be used on another machine.
-  package static func portable(_ words: [String], in folder: String) -> [String] {
-    words.enumerated().map { place, word in
-      let name = URL(fileURLWithPath: word).lastPathComponent
-      if place == 0, resolve([name], in: "/dev") == [word] { return name }
-      let isInstalled = (software + ["/etc", "/dev", "/proc"]).contains { word.hasPrefix($0 + "/") }
-      guard word.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: word) else { return word }
-      let path = relativePath(word, from: folder)
-      return place == 0 && !path.contains("/") ? "./" + path : path
+  /// Reverses `resolve`: makes a command's paths relative to `directory`, so that the scenario works on other
+  /// machines.
+  package static func portable(_ arguments: [String], in directory: String) -> [String] {
+    arguments.enumerated().map { index, argument in
+      let name = URL(fileURLWithPath: argument).lastPathComponent
+      if index == 0, resolve([name], in: "/dev") == [argument] { return name }
+      let isInstalled = (software + ["/etc", "/dev", "/proc"]).contains { argument.hasPrefix($0 + "/") }
+      guard argument.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: argument) else {
+        return argument
+      }
+      let path = relativePath(argument, from: directory)
+      return index == 0 && !path.contains("/") ? "./" + path : path
     }
   }
 
   package static func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
 
   package static func isProgram(_ path: String) -> Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && !isFolder.boolValue
+    var isDirectory: ObjCBool = false
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && !isDirectory.boolValue
       && FileManager.default.isExecutableFile(atPath: path)
   }
 }
 
 extension Format<[String]> {
-  /// A program on the host and its arguments. It may run outside of the sandbox.
+  /// A host executable and its arguments. The command may run outside the sandbox.
   package static let command = Format(
     read: { field throws(ScenarioError) in
-      guard TrustBoundary.current.trusts(field.value.place), TrustBoundary.current.privileges == nil else {
+      guard TrustBoundary.current.trusts(field.value.location), TrustBoundary.current.privileges == nil else {
         throw field.error(
-          "untrusted input cannot run a command outside of the sandbox; expected the program 'server'")
+          "untrusted input cannot run a command outside of the sandbox; use the program 'server'")
       }
       let expected = "a program and its arguments, such as [./node, --verbose]"
-      var words: [String] = []
-      for element in try field.list(expected) { words.append(try element.text("a text")) }
-      guard let name = words.first else { throw field.mismatch(expected: expected) }
-      guard let found = CommandWords.resolve(words, in: field.value.place.folder) else {
+      var arguments: [String] = []
+      for element in try field.list(expected) { arguments.append(try element.text("a string")) }
+      guard let name = arguments.first else { throw field.mismatch(expected: expected) }
+      guard let found = CommandResolver.resolve(arguments, in: field.value.location.directory) else {
         throw field.error(
           name.contains("/")
-            ? "there is no program \(quoted(name)); expected an executable file"
-            : "there is no program \(quoted(name)) in PATH; a file beside the scenario is ./\(name)")
+            ? "cannot find the program \(quoted(name)); expected an executable file"
+            : "cannot find the program \(quoted(name)) in PATH; use ./\(name) for a file next to the scenario")
       }
       return found
     },
-    write: { Spelling.list($0.map(Spelling.quoted)) },
+    write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
     schema: ["type": "array", "items": ["type": ["string", "number", "boolean"]], "minItems": 1])
 }
 
-/// A scenario in canonical form, with the paths of its data files and of its policy as a file in `folder` has them.
-package func withPortablePaths(_ yaml: String, in folder: String) -> String {
+/// Rewrites the data file and policy command paths in a canonical scenario to be relative to `directory`.
+package func withPortablePaths(_ yaml: String, in directory: String) -> String {
   // The last alternative skips all other strings, whose content may look like one of the keys.
   let pattern = /\{file: "([^"\\]*)"|policy: \{command: \["([^\]\\]*)"\]|"(?:[^"\\]|\\.)*+"/
   return yaml.replacing(pattern.matchingSemantics(.unicodeScalar)) { match -> String in
-    if let path = match.1 { return "{file: " + Spelling.quoted(relativePath(String(path), from: folder)) }
+    if let path = match.1 { return "{file: " + CanonicalYAML.quoted(relativePath(String(path), from: directory)) }
     guard let command = match.2 else { return String(match.0) }
-    let words = CommandWords.portable(command.components(separatedBy: "\", \""), in: folder)
-    return "policy: {command: " + Format.command.write(words)
+    let arguments = CommandResolver.portable(command.components(separatedBy: "\", \""), in: directory)
+    return "policy: {command: " + Format.command.write(arguments)
   }
 }
 
-/// The path that leads from a folder to a file. Both may be relative to the working folder.
-package func relativePath(_ path: String, from folder: String) -> String {
-  let from = absolutePath(folder, in: "").split(separator: "/")
+/// Returns `path` relative to `directory`. Both arguments may be relative to the working directory.
+package func relativePath(_ path: String, from directory: String) -> String {
+  let from = absolutePath(directory, in: "").split(separator: "/")
   let to = absolutePath(path, in: "").split(separator: "/")
   let common = zip(from, to).prefix { $0 == $1 }.count
   let parts = Array(repeating: "..", count: from.count - common) + to.dropFirst(common)
   return parts.isEmpty ? "." : parts.joined(separator: "/")
 }
 
-/// - Parameter folder: what a relative path is relative to; empty for the working folder.
-package func absolutePath(_ path: String, in folder: String) -> String {
-  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: folder.isEmpty ? "." : folder)).standardizedFileURL
+/// Makes `path` absolute by resolving it against `directory`. An empty `directory` means the working directory.
+package func absolutePath(_ path: String, in directory: String) -> String {
+  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory))
+    .standardizedFileURL
     .path
 }
 
-/// The absolute path without links. Its end need not exist. Returns nil if it is not known where the path leads.
-package func resolvedPath(_ path: String, in folder: String = "") -> String? {
+/// Returns the absolute path with symlinks resolved, or nil if resolution fails. Trailing components need not
+/// exist.
+package func resolvedPath(_ path: String, in directory: String = "") -> String? {
   guard !path.utf8.contains(0) else { return nil }
-  var (existing, missing) = (absolutePath(path, in: folder).pathParts, [String]())
+  var existing = absolutePath(path, in: directory).pathParts
+  var missing = [String]()
   var status = stat()
   while lstat("/" + existing.joined(separator: "/"), &status) != 0 {
     guard errno == ENOENT, let name = existing.popLast(), name != ".." else { return nil }
@@ -110,27 +116,29 @@ package func resolvedPath(_ path: String, in folder: String = "") -> String? {
   return String(validatingCString: resolved).map { "/" + ($0.pathParts + missing).joined(separator: "/") }
 }
 
-/// The absolute path of a container image, or its reference if it is no file.
-package func imageSource(_ text: String, in folder: String) -> String {
+/// Returns the absolute path of a local container image, or `text` unchanged if it is an image reference.
+package func imageSource(_ text: String, in directory: String) -> String {
   let isPath =
     [".", "/"].contains(where: text.hasPrefix) || [".tar", ".tar.gz", ".tgz"].contains(where: text.hasSuffix)
-  return isPath ? absolutePath(text, in: folder) : text
+  return isPath ? absolutePath(text, in: directory) : text
 }
 
-/// The file or directory of an image on the host; nil for a reference. An OCI layout can have several images: `layout:tag`.
+/// Returns the host path of a container image's file or directory, or nil if `source` refers to an image by name.
+/// For an OCI layout written as `layout:tag`, returns the path without the tag.
 package func imagePath(of source: String) -> String? {
   guard source.utf8.first == UInt8(ascii: "/") else { return nil }
-  return CommandWords.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
+  return CommandResolver.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
 }
 
 extension String {
-  /// The names in a path. It is split as bytes, because a slash can be a part of a larger character.
+  /// The path's components. The string is split by bytes rather than by characters, because a slash followed by a
+  /// combining mark forms a single `Character`.
   package var pathParts: [String] {
     utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Whether this path is that of the folder, or of something in it.
-  package func isWithin(_ folder: String) -> Bool {
-    self == folder || utf8.starts(with: (folder == "/" ? folder : folder + "/").utf8)
+  /// Whether this path equals `directory` or is inside it.
+  package func isWithin(_ directory: String) -> Bool {
+    self == directory || utf8.starts(with: (directory == "/" ? directory : directory + "/").utf8)
   }
 }

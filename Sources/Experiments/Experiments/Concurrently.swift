@@ -7,15 +7,15 @@ package func concurrently<Element: Sendable, Result: Sendable>(
 ) -> [Result] {
   guard elements.count > 1 else { return elements.map(work) }
   let results = Mutex([Result?](repeating: nil, count: elements.count))
-  DispatchQueue.concurrentPerform(iterations: elements.count) { place in
-    let result = work(elements[place])
-    results.withLock { $0[place] = result }
+  DispatchQueue.concurrentPerform(iterations: elements.count) { index in
+    let result = work(elements[index])
+    results.withLock { $0[index] = result }
   }
   return results.withLock { $0.compactMap { $0 } }
 }
 
-/// Calls `work` for each seed, on up to `jobs` threads. Returns the results in the order of the seeds, or nil if
-/// `finished` stopped it.
+/// Calls `work` for each seed, on up to `jobs` threads. Returns the results in seed order, or nil if the `finished`
+/// callback canceled the remaining seeds.
 ///
 /// - Parameters:
 ///   - slice: the number of seeds that a thread takes at a time.

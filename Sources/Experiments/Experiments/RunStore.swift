@@ -2,14 +2,14 @@ import FaultlineCompression
 import FaultlineSystem
 import Foundation
 
-/// Stores the files of each run in `<root>/<scenario>/<seed>-<digest8>/`, either completely or not at all.
+/// Atomically stores the files of each run in `<root>/<scenario>/<seed>-<digest8>/`.
 package struct RunStore: Sendable {
   package let root: String
 
-  /// - Parameter root: a folder that exists or can be created.
+  /// Creates a store in `root`, a directory that must exist or be creatable.
   package init(root: String) { self.root = root }
 
-  /// A file of a run that is not written yet.
+  /// The name and contents of an output file to write.
   package struct File: Sendable {
     package let name: String
     package let bytes: [UInt8]
@@ -23,7 +23,7 @@ package struct RunStore: Sendable {
     package var gzipped: File { File(name + ".gz", Gzip.compressed(bytes)) }
   }
 
-  /// A file or folder could not be written.
+  /// A file or directory could not be written.
   package struct WriteError: Error, CustomStringConvertible {
     package let path: String
     package let reason: String
@@ -36,13 +36,13 @@ package struct RunStore: Sendable {
     package var description: String { "\(path): \(reason)" }
   }
 
-  /// Checks that runs can be stored, before hours are spent on them. Creates the root if it is missing.
+  /// Creates the root directory if needed and checks that it is writable, so that errors surface before a long run.
   package func prepare() throws(WriteError) {
-    try makeFolder(root)
-    guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "cannot write there") }
+    try makeDirectory(root)
+    guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "the directory is not writable") }
   }
 
-  package func folder(scenario: String, seed: UInt64, digest: String) -> String {
+  package func directory(scenario: String, seed: UInt64, digest: String) -> String {
     "\(root)/\(scenario)/\(seed)-\(digest.prefix(8))"
   }
 
@@ -58,32 +58,33 @@ package struct RunStore: Sendable {
     ownNames.contains(name.hasSuffix(".gz") ? String(name.dropLast(3)) : name)
   }
 
-  /// Writes a run's files into a temporary folder, which is then renamed. The files of an earlier run with the same
-  /// seed and digest are replaced; other files in its folder are kept.
+  /// Writes a run's files into a temporary directory, which is then renamed. The files of an earlier run with the same
+  /// seed and digest are replaced; other files in its directory are kept.
   package func write(
     _ files: [File], scenario: String, seed: UInt64, digest: String
   ) throws(WriteError) -> String {
-    let place = folder(scenario: scenario, seed: seed, digest: digest)
+    let destination = directory(scenario: scenario, seed: seed, digest: digest)
     let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
-    let (partial, old) = ("\(hidden).\(getpid()).partial", "\(hidden).old")
-    try makeFolder("\(root)/\(scenario)")
+    let partial = "\(hidden).\(getpid()).partial"
+    let old = "\(hidden).old"
+    try makeDirectory("\(root)/\(scenario)")
     try? FileManager.default.removeItem(atPath: partial)
     // A process that was killed while it replaced a run may have left the earlier run under this name.
-    if !FileManager.default.fileExists(atPath: place) { _ = rename(old, place) }
+    if !FileManager.default.fileExists(atPath: destination) { _ = rename(old, destination) }
     do {
-      try makeFolder(partial)
+      try makeDirectory(partial)
       for file in files { try write(file, into: partial) }
-      try keepOthers(from: place, in: partial, files)
-      try replace(place, with: partial, old: old)
+      try keepOthers(from: destination, in: partial, files)
+      try replace(destination, with: partial, old: old)
     } catch {
       try? FileManager.default.removeItem(atPath: partial)
       throw error
     }
-    return place
+    return destination
   }
 
-  private func write(_ file: File, into folder: String) throws(WriteError) {
-    let path = "\(folder)/\(file.name)"
+  private func write(_ file: File, into directory: String) throws(WriteError) {
+    let path = "\(directory)/\(file.name)"
     do {
       try Data(file.bytes).write(to: URL(fileURLWithPath: path))
     } catch {
@@ -91,44 +92,49 @@ package struct RunStore: Sendable {
     }
   }
 
-  /// Links files that do not belong to the run, such as the user's notes or the scenario that `shrink` wrote, into the
-  /// new folder. The earlier folder stays complete until the new one replaces it.
-  private func keepOthers(from place: String, in partial: String, _ files: [File]) throws(WriteError) {
+  /// Preserves extra files when a run's directory is replaced, such as the user's notes or the scenario that
+  /// `shrink` wrote. The files are linked into the new directory rather than moved, so the old directory stays
+  /// complete until it is replaced.
+  private func keepOthers(from destination: String, in partial: String, _ files: [File]) throws(WriteError) {
     let manager = FileManager.default
-    // A symbolic link in place of the run's folder is replaced and not followed.
-    guard (try? manager.attributesOfItem(atPath: place))?[.type] as? FileAttributeType == .typeDirectory else {
+    // A symbolic link in place of the run's directory is replaced and not followed.
+    guard (try? manager.attributesOfItem(atPath: destination))?[.type] as? FileAttributeType == .typeDirectory
+    else {
       return
     }
     let names: [String]
-    do { names = try manager.contentsOfDirectory(atPath: place) } catch {
-      throw failure(place, "cannot read the folder")
+    do { names = try manager.contentsOfDirectory(atPath: destination) } catch {
+      throw failure(destination, "cannot read the directory")
     }
     for name in names where !Self.isOwn(name) && !files.contains(where: { $0.name == name }) {
-      let (from, to) = ("\(place)/\(name)", "\(partial)/\(name)")
+      let from = "\(destination)/\(name)"
+      let to = "\(partial)/\(name)"
       do { try manager.linkItem(atPath: from, toPath: to) } catch {
         // Not every file system supports hard links.
         try? manager.removeItem(atPath: to)
-        do { try manager.copyItem(atPath: from, toPath: to) } catch { throw failure(from, "cannot keep the file") }
+        do { try manager.copyItem(atPath: from, toPath: to) } catch {
+          throw failure(from, "cannot preserve the file")
+        }
       }
     }
   }
 
-  private func replace(_ place: String, with partial: String, old: String) throws(WriteError) {
+  private func replace(_ destination: String, with partial: String, old: String) throws(WriteError) {
     try? FileManager.default.removeItem(atPath: old)
-    let existed = rename(place, old) == 0
-    guard rename(partial, place) == 0 else {
-      let error = failure(place, "cannot put the run in its place")
-      if existed { _ = rename(old, place) }
+    let existed = rename(destination, old) == 0
+    guard rename(partial, destination) == 0 else {
+      let error = failure(destination, "cannot rename the temporary run directory")
+      if existed { _ = rename(old, destination) }
       throw error
     }
     if existed { try? FileManager.default.removeItem(atPath: old) }
   }
 
-  private func makeFolder(_ path: String) throws(WriteError) {
+  private func makeDirectory(_ path: String) throws(WriteError) {
     do {
       try ConfinedPath(path).createDirectory()
     } catch {
-      throw WriteError(path: path, reason: "cannot make the folder: \(error)")
+      throw WriteError(path: path, reason: "cannot create the directory: \(error)")
     }
   }
 

@@ -2,7 +2,7 @@ import FaultlineExperiments
 import FaultlineSystem
 import Foundation
 
-/// Why an export or a rehearsal could not be completed.
+/// An error from a telemetry export or an alert rehearsal.
 package enum ObservabilityError: Error, CustomStringConvertible {
   case badInput(String)
   case missingTool(String)
@@ -15,41 +15,44 @@ package enum ObservabilityError: Error, CustomStringConvertible {
   }
 }
 
-/// A program on the PATH.
+/// An external executable found on the PATH.
 struct ExternalTool: Sendable {
   private let path: String
   let isInterrupted: @Sendable () -> Bool
 
-  /// - Parameter advice: says why the program is needed and where it is found, for the error if it is missing.
-  init(_ name: String, advice: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
+  /// Looks up an executable on the PATH.
+  ///
+  /// - Parameter installHint: an installation hint, included in the error if the executable is missing.
+  init(_ name: String, installHint: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
     let paths = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
     guard let path = paths.first(where: FileManager.default.isExecutableFile) else {
-      throw ObservabilityError.missingTool("\(name) is not on the PATH; \(advice)")
+      throw ObservabilityError.missingTool("\(name) is not on the PATH; \(installHint)")
     }
-    (self.path, self.isInterrupted) = (path, isInterrupted)
+    self.path = path
+    self.isInterrupted = isInterrupted
   }
 
-  /// Runs the program with files in a private temporary folder, and returns all that it has printed.
+  /// Writes `files` to a private temporary directory and runs the executable.
   ///
-  /// - Returns: also the content of the file `result`, if the program has written one in the folder.
-  /// - Parameter arguments: is given the path of the folder.
-  /// - Throws: `Run.Interrupted`, after it has ended the program.
+  /// - Parameter arguments: builds the command-line arguments from the directory's path.
+  /// - Returns: the exit status, the output, and the contents of the file `result` if the tool created it.
+  /// - Throws: `Run.Interrupted` on interruption, after terminating the process.
   func run(files: [String: [UInt8]], _ arguments: (String) -> [String]) throws -> (
     status: Int32?, output: String, result: [UInt8]
   ) {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
-    defer { try? FileManager.default.removeItem(at: folder) }
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
+    defer { try? FileManager.default.removeItem(at: directory) }
     do {
       try FileManager.default.createDirectory(
-        at: folder, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
-      for (name, bytes) in files { try Data(bytes).write(to: folder.appendingPathComponent(name)) }
+        at: directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
+      for (name, bytes) in files { try Data(bytes).write(to: directory.appendingPathComponent(name)) }
     } catch {
-      throw ObservabilityError.inputOutput("\(folder.path): cannot write temporary files")
+      throw ObservabilityError.inputOutput("\(directory.path): cannot write temporary files")
     }
     let child: ChildProcess
     do {
       child = try ChildProcess(
-        [path] + arguments(folder.path), errors: .output, environment: ["TMPDIR": folder.path])
+        [path] + arguments(directory.path), errors: .output, environment: ["TMPDIR": directory.path])
     } catch {
       throw ObservabilityError.missingTool("\(error)")
     }
@@ -59,6 +62,6 @@ struct ExternalTool: Sendable {
       throw Run.Interrupted()
     }
     let status = child.wait().status
-    return (status, output, Array((try? Data(contentsOf: folder.appendingPathComponent("result"))) ?? Data()))
+    return (status, output, Array((try? Data(contentsOf: directory.appendingPathComponent("result"))) ?? Data()))
   }
 }

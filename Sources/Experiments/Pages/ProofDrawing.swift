@@ -1,17 +1,22 @@
 import FaultlineHistories
 
-/// The operations that show an anomaly, each as a bar from its call to its end, with an arrow for each edge of their cycle.
+/// Renders the operations that prove an anomaly as bars from invocation to completion, with an arrow for each edge
+/// of their dependency cycle.
 package struct ProofDrawing {
-  private static let mostRows = 40
-  private static let (width, left, right, rowHeight) = (960.0, 70.0, 90.0, 64.0)
+  private static let maxRows = 40
+  private static let width = 960.0
+  private static let left = 70.0
+  private static let right = 90.0
+  private static let rowHeight = 64.0
 
   private let proof: Proof
-  /// All calls and ends in their order. The drawing keeps this order, and not the durations, which can differ by a factor of thousands.
+  /// The invocation and completion times, in ascending order. They are drawn evenly spaced rather than to scale,
+  /// because durations vary by orders of magnitude.
   private let moments: [Int64]
 
   package init(_ proof: Proof) {
     self.proof = proof
-    moments = Set(proof.operations.prefix(Self.mostRows).flatMap { [$0.call, $0.end ?? .max] }).sorted()
+    moments = Set(proof.operations.prefix(Self.maxRows).flatMap { [$0.call, $0.end ?? .max] }).sorted()
   }
 
   package func write(into html: inout Markup) {
@@ -19,10 +24,11 @@ package struct ProofDrawing {
       html.element("h2", proof.name)
       html.element("p", proof.sentence.prefix(1).uppercased() + proof.sentence.dropFirst() + ".")
       html.element("div class=\"scroll\"") { $0 += drawing }
-      html.note("Time goes to the right, and is not to scale. A pale bar has no known end.")
+      html.note(
+        "Time runs from left to right, and is not to scale. A pale bar is an operation that never completed.")
       html.table(rows: proof.operations.map { [.text($0.label), .text($0.text)] })
       if !proof.edges.isEmpty {
-        html.element("h4", proof.cycleWords)
+        html.element("h4", proof.cycleHeading)
         html.table(
           rows: proof.edges.map {
             [
@@ -36,14 +42,14 @@ package struct ProofDrawing {
   }
 
   private func x(_ moment: Int64) -> Double {
-    let place = Double(moments.firstIndex(of: moment) ?? 0) / Double(max(1, moments.count - 1))
-    return Self.left + place * (Self.width - Self.left - Self.right)
+    let position = Double(moments.firstIndex(of: moment) ?? 0) / Double(max(1, moments.count - 1))
+    return Self.left + position * (Self.width - Self.left - Self.right)
   }
 
   private func y(_ row: Int) -> Double { 30 + Double(row) * Self.rowHeight }
 
   private var drawing: Markup {
-    let rows = proof.operations.prefix(Self.mostRows)
+    let rows = proof.operations.prefix(Self.maxRows)
     var svg = SVGText(width: Self.width, height: y(rows.count) - 30, title: proof.name, style: "")
     for (row, line) in rows.enumerated() {
       let start = x(line.call)
@@ -55,7 +61,8 @@ package struct ProofDrawing {
       svg.text(line.label, "label", x: 30, y: y(row) + 4, anchor: "middle")
     }
     for edge in proof.edges where max(edge.from, edge.to) < rows.count {
-      let (from, to) = (y(edge.from), y(edge.to))
+      let from = y(edge.from)
+      let to = y(edge.to)
       if edge.to == edge.from + 1 {
         svg.line("stroke lit", from: (30, from + 10), to: (30, to - 12), title: edge.reason)
         svg.head("lit", from: (30, from), to: (30, to - 12))

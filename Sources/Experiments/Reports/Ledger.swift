@@ -3,19 +3,20 @@ import FaultlinePrimitives
 import FaultlineWorld
 import Foundation
 
-/// The content of `ledger.json`: what each fault did. Times are nanoseconds of virtual time. Effects that did not occur
-/// are left out.
+/// The contents of `ledger.json`, which records the occurrences and effects of each fault. Times are in nanoseconds
+/// of virtual time. Effects that did not occur are omitted.
 package struct Ledger: Codable {
   fileprivate struct Fault: Codable {
     struct Occurrence: Codable {
       let from_ns: Int64
-      /// If the run ended before the fault did, the inner value is nil, which is written as null.
+      /// The time at which the fault ended, in nanoseconds. If the fault was still active at the end of the run,
+      /// the value is `.some(nil)`, which is encoded as JSON null.
       let until_ns: Int64??
       let branch: Int
-      /// The action in words; nil if it was not recorded.
+      /// A description of the fault action, or nil if none was recorded.
       let what: String?
       let hosts: [String]
-      /// Where and why an action has failed.
+      /// A description of where and why the fault action failed, or nil if it did not fail.
       let failure: String?
     }
 
@@ -30,9 +31,11 @@ package struct Ledger: Codable {
 
   private let faults: [Fault]
 
+  /// Builds the ledger of a run.
+  ///
   /// - Parameters:
-  ///   - hosts: the names of the hosts by number.
-  ///   - words: describes an action in words.
+  ///   - hosts: the host names, indexed by host number.
+  ///   - words: returns the description of an action.
   package init(_ recording: Recording, hosts: [String], words: (FaultAction) -> String) {
     faults = recording.faults.map { fault in
       Fault(
@@ -50,17 +53,17 @@ package struct Ledger: Codable {
     do {
       self = try JSONDecoder().decode(Ledger.self, from: Data(bytes))
     } catch {
-      throw RunRecord.Unreadable("the file is damaged, or no ledger; no fault is shown")
+      throw RunRecord.Unreadable("the file is damaged or not a ledger; faults are not shown")
     }
   }
 
-  /// The names of all hosts that faults were injected into, with repeats.
+  /// The names of all hosts that faults were injected into, including duplicates.
   var hosts: [String] { faults.flatMap(\.occurrences).flatMap(\.hosts) }
 
-  /// What each occurrence of each fault did, in words; nil if the file does not say.
-  var words: [[String?]] { faults.map { $0.occurrences.map { $0.what == "" ? nil : $0.what } } }
+  /// The description of each occurrence of each fault, or nil where none was recorded.
+  var descriptions: [[String?]] { faults.map { $0.occurrences.map { $0.what == "" ? nil : $0.what } } }
 
-  /// - Parameter hosts: the names of the hosts by number. Hosts that are not among them are ignored.
+  /// Converts the ledger to fault records. `hosts` lists the host names by index; unknown hosts are ignored.
   func faults(hosts: [String]) -> [FaultRecord] {
     let numbers = Dictionary(hosts.enumerated().map { ($1, NodeID(UInt32($0))) }) { first, _ in first }
     return faults.map { fault in

@@ -2,8 +2,8 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// Metrics as OTLP/JSON lines. Each line has data points of one series, in order of time. Sums and histograms are
-/// cumulative. Prometheus gives the series the same names and labels as in `OpenMetricsText`.
+/// Serializes metrics as OTLP/JSON lines. Each line holds data points of one series in time order. Sums and
+/// histograms are cumulative. In Prometheus, the series get the same names and labels as with `OpenMetricsText`.
 package enum OTLPMetrics {
   package static let name = "metrics.otlp.jsonl"
 
@@ -32,7 +32,8 @@ package enum OTLPMetrics {
     return json.bytes
   }
 
-  /// A series of a server is a gauge without a unit, so that no back end changes its name.
+  /// Writes a series that was scraped from a server. The series is exported as a gauge without a unit, so that
+  /// backends do not add a suffix to its name.
   private static func write(
     _ series: ExportedTelemetry.Series, at times: [Instant], _ source: TelemetrySource, _ json: inout JSONText
   ) {
@@ -69,7 +70,7 @@ package enum OTLPMetrics {
       case .histogram: series.histograms[0].exponential == nil ? "histogram" : "exponentialHistogram"
       }
     json.object { json in
-      // Some back ends add no suffix to a counter, and the others add none that it has already.
+      // Include the counter suffix: some backends never add it, and the others do not add it twice.
       json.member("name", metric.kind == .counter ? metric.seriesNames[0] : metric.name)
       json.member("description", metric.help)
       if let unit = metric.unit { json.member("unit", unit == .seconds ? "s" : unit == .bytes ? "By" : "1") }

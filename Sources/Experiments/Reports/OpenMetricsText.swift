@@ -2,15 +2,16 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// Metrics as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from openmetrics`. The
-/// samples of a series stand together and ascend in time (section "Overall structure").
+/// Serializes metrics as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from
+/// openmetrics`. The samples of a series are contiguous and in time order, as the specification requires (section
+/// "Overall structure").
 package enum OpenMetricsText {
   package static let name = "metrics.om"
 
-  /// A series as Prometheus stores it. A histogram has one for each bucket, one for its sum and one for its count.
+  /// A single Prometheus time series. A histogram expands to one series per bucket, plus its sum and count series.
   package struct Row {
     package let name: String
-    /// Without the braces.
+    /// The formatted labels, without the enclosing braces.
     package let labels: String
     package let values: [Int64]
     let isInBillionths: Bool
@@ -24,11 +25,13 @@ package enum OpenMetricsText {
     }
   }
 
-  /// The bounds in canonical form (section "Canonical numbers": `1.0`, not `1`).
+  /// The histogram bucket bounds, formatted as the "Canonical numbers" section of the OpenMetrics specification
+  /// requires (`1.0`, not `1`).
   package static let bounds = Histogram.bounds.map { "\(Double($0) / 1e9)" } + ["+Inf"]
 
   package static func rows(of series: SampledMetrics.Series, _ source: TelemetrySource) -> [Row] {
-    let (names, labels) = (series.metric.seriesNames, source.labelText(of: series))
+    let names = series.metric.seriesNames
+    let labels = source.labelText(of: series)
     guard series.metric.kind == .histogram else {
       return [
         Row(name: names[0], labels: labels, values: series.values, isInBillionths: series.metric.isInBillionths)
@@ -74,7 +77,8 @@ package enum OpenMetricsText {
     return text.bytes
   }
 
-  /// The families have no type. The text format of Prometheus allows names that those of OpenMetrics would not.
+  /// Writes the scraped series with the metric type `unknown`, because some valid Prometheus names are not allowed
+  /// for the other OpenMetrics types.
   private static func writeScraped(_ source: TelemetrySource, _ text: inout TextBytes) {
     var previous: String?
     for (series, times) in source.scraped {
@@ -109,7 +113,7 @@ package enum OpenMetricsText {
     text.append(seconds: exemplar.at.unixNanoseconds)
   }
 
-  /// An `escaped-string` of the grammar.
+  /// Escapes a string according to the `escaped-string` rule of the OpenMetrics grammar.
   static func escaped(_ text: String) -> String {
     guard text.utf8.contains(where: "\\\"\n".utf8.contains) else { return text }
     return text.unicodeScalars.map { $0 == "\n" ? "\\n" : $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)" }.joined()

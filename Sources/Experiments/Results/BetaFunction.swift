@@ -3,13 +3,13 @@ import Foundation
 /// The regularized incomplete beta function, from which Student's t distribution and the binomial distribution are
 /// calculated.
 enum BetaFunction {
-  /// I_x(a, b) for a, b > 0 and x from 0 to 1, by Lentz's continued fraction (DLMF 8.17.22). Accurate to about twelve
-  /// digits.
-  static func regularised(_ x: Double, _ a: Double, _ b: Double) -> Double {
+  /// Computes I_x(a, b) for a, b > 0 and 0 ≤ x ≤ 1 by evaluating a continued fraction (DLMF 8.17.22) with Lentz's
+  /// method. Accurate to about twelve digits.
+  static func regularized(_ x: Double, _ a: Double, _ b: Double) -> Double {
     guard x > 0 else { return 0 }
     guard x < 1 else { return 1 }
     // The fraction converges quickly only up to about the mean. Beyond it, the complement is calculated.
-    guard x <= (a + 1) / (a + b + 2) else { return 1 - regularised(1 - x, b, a) }
+    guard x <= (a + 1) / (a + b + 2) else { return 1 - regularized(1 - x, b, a) }
     let front = exp(logGamma(a + b) - logGamma(a) - logGamma(b) + a * log(x) + b * log1p(-x))
     return front * fraction(x, a, b) / a
   }
@@ -40,17 +40,18 @@ enum BetaFunction {
 
 /// Student's t distribution.
 package enum StudentT {
-  /// P(T ≤ t).
+  /// The cumulative distribution function, P(T ≤ t).
   package static func cumulative(_ t: Double, freedom: Double) -> Double {
-    let tail = BetaFunction.regularised(freedom / (freedom + t * t), freedom / 2, 0.5) / 2
+    let tail = BetaFunction.regularized(freedom / (freedom + t * t), freedom / 2, 0.5) / 2
     return t < 0 ? tail : 1 - tail
   }
 
-  /// The t for which `confidence` of the distribution lies between −t and t: 2.262 for nine degrees of freedom and
-  /// 0.95.
+  /// Returns the two-sided critical value t, for which P(−t ≤ T ≤ t) equals `confidence`. For example, t is 2.262
+  /// for nine degrees of freedom and a confidence of 0.95.
   package static func quantile(confidence: Double, freedom: Double) -> Double {
     let share = (1 + confidence) / 2
-    var (low, high) = (0.0, 1.0)
+    var low = 0.0
+    var high = 1.0
     while cumulative(high, freedom: freedom) < share, high < 1e12 { high *= 2 }
     for _ in 0..<200 {
       let middle = (low + high) / 2
@@ -63,16 +64,16 @@ package enum StudentT {
 
 /// The binomial distribution: the number of successes in `trials`, each with the same `probability`.
 package enum Binomial {
-  /// P(X ≤ successes).
+  /// The cumulative distribution function, P(X ≤ successes).
   package static func cumulative(_ successes: Int, trials: Int, probability: Double) -> Double {
     guard successes >= 0 else { return 0 }
     guard successes < trials else { return 1 }
-    return BetaFunction.regularised(1 - probability, Double(trials - successes), Double(successes + 1))
+    return BetaFunction.regularized(1 - probability, Double(trials - successes), Double(successes + 1))
   }
 }
 
 /// The standard normal distribution.
 package enum Normal {
-  /// P(|Z| ≥ |z|).
+  /// The two-sided tail probability, P(|Z| ≥ |z|).
   package static func twoSided(_ z: Double) -> Double { erfc(abs(z) / 2.0.squareRoot()) }
 }

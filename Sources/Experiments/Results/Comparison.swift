@@ -1,10 +1,10 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// Compares two result sets seed by seed. A seed makes the same random choices in both, so that differences are caused
-/// by what was changed.
+/// Compares the results of two sweeps seed by seed. A seed makes the same random choices in both sweeps, so any
+/// difference is due to the change under test.
 package enum Comparison {
-  /// - Throws: `ResultError` if the two sets have no seed in common.
+  /// Compares two result sets. Throws `ResultError` if they have no seed in common.
   package static func of(_ before: ResultSet, _ after: ResultSet) throws(ResultError) -> SweepComparison {
     var pairing = try Pairing(before, after)
     var verdicts: [SweepComparison.Verdicts] = []
@@ -12,7 +12,7 @@ package enum Comparison {
     for pair in pairing.points {
       let found = try self.verdicts(pair)
       guard found.pairs > 0 else {
-        pairing.notes.append("\(pair.title): the two have no seed in common")
+        pairing.notes.append("\(pair.title): the sweeps have no seed in common")
         continue
       }
       verdicts.append(found)
@@ -20,7 +20,8 @@ package enum Comparison {
     }
     guard !verdicts.isEmpty else {
       throw .bad(
-        path: after.folder, "has no seed in common with \(before.folder); expected sweeps of the same scenarios")
+        path: after.directory,
+        "has no seed in common with \(before.directory); compare sweeps of the same scenarios and seeds")
     }
     let adjusted = PairedTests.holm(differences.map(\.wilcoxon))
     for index in differences.indices {
@@ -28,28 +29,29 @@ package enum Comparison {
       differences[index].change = change(differences[index])
     }
     return SweepComparison(
-      before: before.folder, after: after.folder, verdicts: verdicts, differences: differences, notes: pairing.notes
+      before: before.directory, after: after.directory, verdicts: verdicts, differences: differences,
+      notes: pairing.notes
     )
   }
 
-  /// The measures for which more is better. For all others, less is better.
-  static let moreIsBetter: Set<String> = ["operations_ok", "availability", "heal_rate", "utility", "benefit"]
+  /// The measures for which higher values are better. For all other measures, lower values are better.
+  static let higherIsBetter: Set<String> = ["operations_ok", "availability", "heal_rate", "utility", "benefit"]
 
   private static func change(_ difference: SweepComparison.Difference) -> SweepComparison.Change {
     guard difference.adjusted < 1 - Intervals.confidence, difference.mean.value != 0 else { return .same }
     let rises = difference.mean.value > 0
-    return rises == moreIsBetter.contains(difference.measure) ? .better : .worse
+    return rises == higherIsBetter.contains(difference.measure) ? .better : .worse
   }
 
   // MARK: Points
 
-  /// A point that both result sets have.
+  /// A grid point that occurs in both result sets.
   struct PointPair {
     let scenario: String
     let settings: String
     let before: (set: ResultSet, id: Int64, point: Int)
     let after: (set: ResultSet, id: Int64, point: Int)
-    /// The command that runs a seed of the second set again, without its `--seed`.
+    /// The command that reproduces a run of the later sweep, without its `--seed` option.
     let command: String
 
     var title: String { settings.isEmpty ? scenario : "\(scenario) at \(settings)" }
@@ -60,15 +62,16 @@ package enum Comparison {
     var notes: [String] = []
 
     init(_ before: ResultSet, _ after: ResultSet) throws(ResultError) {
-      let (old, new) = (try before.sets(), try after.sets())
+      let old = try before.sets()
+      let new = try after.sets()
       for (id, set) in old {
         guard let (otherID, other) = new.first(where: { $0.set.scenario == set.scenario }) else {
-          notes.append("\(set.scenario): only in \(before.folder)")
+          notes.append("\(set.scenario): only in \(before.directory)")
           continue
         }
         for (number, point) in set.points.enumerated() {
           guard let otherNumber = other.points.firstIndex(where: { $0.settings == point.settings }) else {
-            notes.append("\(set.scenario) at \(point.settings): only in \(before.folder)")
+            notes.append("\(set.scenario) at \(point.settings): only in \(before.directory)")
             continue
           }
           points.append(
@@ -77,11 +80,11 @@ package enum Comparison {
               after: (after, otherID, otherNumber), command: other.points[otherNumber].command))
         }
         for point in other.points where !set.points.contains(where: { $0.settings == point.settings }) {
-          notes.append("\(set.scenario) at \(point.settings): only in \(after.folder)")
+          notes.append("\(set.scenario) at \(point.settings): only in \(after.directory)")
         }
       }
       for (_, set) in new where !old.contains(where: { $0.set.scenario == set.scenario }) {
-        notes.append("\(set.scenario): only in \(after.folder)")
+        notes.append("\(set.scenario): only in \(after.directory)")
       }
     }
   }
@@ -90,20 +93,23 @@ package enum Comparison {
 
   private static func verdicts(_ pair: PointPair) throws(ResultError) -> SweepComparison.Verdicts {
     let old = Dictionary(try rows(pair.before).map { ($0.seed, $0.verdict) }) { _, last in last }
-    var (pairs, broken, mended) = (0, 0, 0)
+    var pairs = 0
+    var newlyFailing = 0
+    var newlyPassing = 0
     var example: (seed: Int64, sentence: String, replay: String)?
     for row in try rows(pair.after) {
       guard let earlier = old[row.seed] else { continue }
       pairs += 1
       if row.verdict.isFailure, !earlier.isFailure {
-        broken += 1
+        newlyFailing += 1
         example = example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")
       }
-      if earlier.isFailure, !row.verdict.isFailure { mended += 1 }
+      if earlier.isFailure, !row.verdict.isFailure { newlyPassing += 1 }
     }
     return SweepComparison.Verdicts(
-      scenario: pair.scenario, settings: pair.settings, pairs: pairs, broken: broken, mended: mended,
-      chance: PairedTests.sign(broken, mended), example: example)
+      scenario: pair.scenario, settings: pair.settings, pairs: pairs, newlyFailing: newlyFailing,
+      newlyPassing: newlyPassing,
+      pValue: PairedTests.sign(newlyFailing, newlyPassing), example: example)
   }
 
   private static func rows(
@@ -149,9 +155,9 @@ package enum Comparison {
     try side.set.read { try PointRuns(database: $0, set: side.id, point: side.point).observations() }
   }
 
-  /// The pairs of indices at which two lists have the same seed.
+  /// Returns the index in `left` and the index in `right` of each seed that occurs in both arrays.
   private static func indices(_ left: [Int64], _ right: [Int64]) -> [(Int, Int)] {
-    let places = Dictionary(zip(right, right.indices)) { first, _ in first }
-    return zip(left.indices, left).compactMap { place, seed in places[seed].map { (place, $0) } }
+    let positions = Dictionary(zip(right, right.indices)) { first, _ in first }
+    return zip(left.indices, left).compactMap { position, seed in positions[seed].map { (position, $0) } }
   }
 }

@@ -2,13 +2,13 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import Foundation
 
-/// Estimates with 95 % confidence intervals, for all seeds, from those that were run.
+/// Computes estimates with 95 % confidence intervals from a sample of seeds.
 package enum Intervals {
   package static let confidence = 0.95
 
-  /// The interval of a mean, by Student's t. It is too narrow for a few very skewed values.
+  /// Estimates the mean with a Student's t interval. The interval is too narrow for small, highly skewed samples.
   ///
-  /// - Parameter values: at least one; a single value has no interval.
+  /// - Parameter values: the sample, which must not be empty. A single value yields no interval.
   package static func mean(_ values: [Double]) -> Estimate {
     let n = Double(values.count)
     let mean = values.reduce(0, +) / n
@@ -18,21 +18,23 @@ package enum Intervals {
     return Estimate(value: mean, low: mean - half, high: mean + half)
   }
 
-  /// The interval of a percentile, by order statistics. Its bounds are two of the values, and it holds for every
-  /// distribution. A bound is nil if no value is far enough out.
+  /// Estimates a percentile with a distribution-free interval from order statistics. A bound is nil if the sample
+  /// is too small.
   ///
-  /// - Parameter sorted: ascending, at least one.
+  /// - Parameter sorted: the sample in ascending order. Must not be empty.
   package static func percentile(_ percent: Int, sorted: [Double]) -> Estimate {
     let (low, high) = ranks(percent, of: sorted.count)
     return Estimate(
       value: sorted.percentile(percent), low: low.map { sorted[$0 - 1] }, high: high.map { sorted[$0 - 1] })
   }
 
-  /// The ranks of the lower and the upper bound, counted from 1. With X for the number of values below the percentile,
-  /// they are the greatest rank r with P(X < r) ≤ 2.5 %, and the least with P(X ≥ r) ≤ 2.5 %. A rank is nil if there is
-  /// no such value.
+  /// Returns the 1-based ranks of the sample values that bound a percentile's confidence interval.
+  ///
+  /// Let X be the number of values below the percentile. `low` is the largest rank r with P(X < r) ≤ 2.5 %, and
+  /// `high` is the smallest rank r with P(X ≥ r) ≤ 2.5 %. A rank is nil if the sample is too small.
   package static func ranks(_ percent: Int, of n: Int) -> (low: Int?, high: Int?) {
-    let (q, tail) = (Double(percent) / 100, (1 - confidence) / 2)
+    let q = Double(percent) / 100
+    let tail = (1 - confidence) / 2
     let counts = 0..<(n + 1)
     let low = counts.partitioningIndex { Binomial.cumulative($0, trials: n, probability: q) > tail }
     let high = counts.partitioningIndex { 1 - Binomial.cumulative($0, trials: n, probability: q) <= tail } + 1

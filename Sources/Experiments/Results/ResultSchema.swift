@@ -1,9 +1,9 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// The tables of a result set. `docs/sweeps.md` describes them.
+/// The SQLite schema of sweep results, documented in `docs/reference/sweep-results.md`.
 enum ResultSchema {
-  /// `FLTR`. In the file's header, this distinguishes result sets from other SQLite databases.
+  /// The SQLite application ID (`FLTR`), which distinguishes result sets from other databases.
   static let applicationID = 0x464C_5452
   static let format = 1
 
@@ -53,10 +53,10 @@ enum ResultSchema {
       ORDER BY scenario, point, seed;
     """
 
-  /// The columns of `measures` with the statistics.
+  /// The comma-separated names of the statistics columns in the `measures` table.
   static let statistics = Statistic.allCases.map(\.rawValue).joined(separator: ", ")
 
-  /// The tables with rows that belong to a run.
+  /// The child tables of `runs`.
   static let parts = [
     Part(
       name: "measures", keys: 1,
@@ -72,9 +72,9 @@ enum ResultSchema {
 
   struct Part {
     let name: String
-    /// The columns after `run`.
+    /// The table's columns, excluding the leading foreign key `run`.
     let columns: [(name: String, content: Content)]
-    /// The columns that identify a row of a run.
+    /// The columns that, together with `run`, form the primary key.
     let keys: [String]
 
     init(name: String, keys: Int, _ columns: [(name: String, content: Content)]) {

@@ -1,12 +1,12 @@
 import FaultlineReports
 import FaultlineSQL
 
-/// A set of seeds. Its text lists ranges that neither overlap nor adjoin: `1..10 51..60`.
+/// A set of seeds, serialized as disjoint, non-adjacent ranges such as `1..10 51..60`.
 struct SeedRanges: Hashable {
-  /// Unsigned, so that the end of a range can be one more than the highest seed.
+  /// The seeds, stored unsigned so that an exclusive upper bound can exceed `Int64.max`.
   private var seeds = RangeSet<UInt64>()
 
-  /// Ascending.
+  /// The seed ranges in ascending order.
   var ranges: [ClosedRange<Int64>] { seeds.ranges.map { Int64($0.lowerBound)...Int64($0.upperBound - 1) } }
 
   var text: String { ranges.map { "\($0.lowerBound)..\($0.upperBound)" }.joined(separator: " ") }
@@ -33,13 +33,13 @@ struct SeedRanges: Hashable {
 extension ResultSet {
   private static func key(_ scenario: String) -> String { "seeds of \(scenario)" }
 
-  /// The seeds that were requested for a scenario. Older result sets have no entry for them; there they range from the
-  /// first to the last seed of the set.
+  /// Returns the seeds that were requested for a scenario. Falls back to `set.seeds` if no seed list is stored, as
+  /// in older result sets.
   static func seeds(of set: PlannedSet, _ database: Database) throws -> SeedRanges {
     let text = try database.first(String.self, "SELECT value FROM info WHERE name = ?", [key(set.scenario)])
     guard let text else { return SeedRanges(set.seeds) }
     guard let seeds = SeedRanges(text: text) else {
-      throw DatabaseError(damage: "found the seeds '\(text)'")
+      throw DatabaseError(damage: "found the invalid seed list '\(text)'")
     }
     return seeds
   }

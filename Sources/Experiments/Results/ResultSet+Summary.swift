@@ -3,7 +3,8 @@ import FaultlineReports
 import FaultlineSQL
 
 extension ResultSet {
-  /// A summary of the whole set, with confidence intervals. It depends only on the rows, and not on their order.
+  /// Summarizes all results, with confidence intervals. The summary does not depend on the order of the stored
+  /// runs.
   package func summary() throws(ResultError) -> SweepSummary {
     let sets = try sets()
     var points: [SweepSummary.Point] = []
@@ -21,7 +22,9 @@ extension ResultSet {
     try read { database in
       let runs = PointRuns(database: database, set: id, point: number)
       var verdicts: [Verdict: Int] = [:]
-      var (events, seconds, nanoseconds): (Int64, Int64, Int64) = (0, 0, 0)
+      var events: Int64 = 0
+      var seconds: Int64 = 0
+      var nanoseconds: Int64 = 0
       let sums = "sum(events), sum(virtual_ns / 1000000000), sum(virtual_ns % 1000000000)"
       try runs.select("verdict, count(*), \(sums)", "GROUP BY verdict") { row in
         verdicts[try row.verdict(0)] = row[1] as Int
@@ -35,7 +38,7 @@ extension ResultSet {
       let virtual = [overflow ? .max : whole, nanoseconds].clampedSum
       var point = SweepSummary.Point(
         scenario: set.scenario, settings: set.points[number].settings,
-        asked: try Self.seeds(of: set, database).count, verdicts: verdicts, virtualNS: virtual, events: events)
+        requested: try Self.seeds(of: set, database).count, verdicts: verdicts, virtualNS: virtual, events: events)
       point.figures = try runs.figures()
       point.expectations = try runs.expectations()
       point.faults = try runs.faults()
@@ -44,9 +47,9 @@ extension ResultSet {
     }
   }
 
-  /// The values of every measure at every point, one for each seed. If runs have several observations of a measure,
-  /// these are the median and the 99th percentile. Values are ascending; distributions are ordered by scenario, point
-  /// and name.
+  /// Returns the distribution across seeds of every measure at every grid point, sorted by scenario, point and
+  /// name. A measure with several observations per run yields two distributions: the per-run medians and the
+  /// per-run 99th percentiles.
   package func distributions() throws(ResultError) -> [SweepSummary.Distribution] {
     var all: [SweepSummary.Distribution] = []
     for (id, set) in try sets() {

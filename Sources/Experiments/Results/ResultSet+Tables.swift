@@ -1,12 +1,13 @@
 import FaultlineOutcomes
+import FaultlineReports
 import FaultlineSQL
 
 extension ResultSet {
-  /// All seeds as JUnit XML, with a suite for each point.
+  /// Returns a JUnit XML report with one test suite per grid point and one test case per seed.
   ///
   /// - Parameter attachment: returns the link for a failed seed, or nil if there is nothing to link to.
   package func junit(
-    doubts: [String] = [],
+    inconclusiveReasons: [String] = [],
     attachment: (_ scenario: String, _ seed: Int64, _ digest: String) -> String? = { _, _, _ in nil }
   ) throws(ResultError) -> String {
     var xml = JUnitXML()
@@ -17,7 +18,7 @@ extension ResultSet {
           return try runs.select("seed, verdict, fingerprint, sentence, wall_ns, digest", "ORDER BY seed") { row in
             let (seed, verdict): (Int64, Verdict) = (row[0], try row.verdict(1))
             return JUnitXML.Case(
-              seed: seed, verdict: verdict, fingerprint: row[2], sentence: row[3],
+              seed: UInt64(clamping: seed), verdict: verdict, fingerprint: row[2], sentence: row[3],
               replay: "\(point.command) --seed \(seed)", wallNS: row[4],
               attachment: verdict == .pass ? nil : attachment(set.scenario, seed, row[5]))
           }
@@ -27,13 +28,13 @@ extension ResultSet {
         }
       }
     }
-    xml.suite(doubts: doubts)
+    xml.suite(inconclusiveReasons: inconclusiveReasons)
     return xml.text
   }
 }
 
-/// A summary as CSV. For each point, it contains the share of failing seeds, the share of violations of each
-/// expectation, and the statistics of each measure, in the measure's unit.
+/// Formats a sweep summary as CSV. For each point, it lists the failure rate, each expectation's violation rate,
+/// and each measure's statistics in the measure's unit.
 package enum SummaryCSV {
   package static func file(_ summary: SweepSummary) -> [UInt8] {
     let varied = VariedKeys(summary.points.map(\.settings))
@@ -43,7 +44,7 @@ package enum SummaryCSV {
       let key = [point.scenario, point.settings] + varied.values(in: point.settings)
       bytes += line(key + ["failing", "value", "1", "\(point.runs)", "share"], point.failing)
       for expectation in point.expectations {
-        let checked = expectation.held + expectation.violated
+        let checked = expectation.passed + expectation.violated
         bytes += line(key + [expectation.name, "violated", "1", "\(checked)", "share"], expectation.violatedShare)
       }
       for figure in point.figures {

@@ -2,44 +2,46 @@ import FaultlineSQL
 import FaultlineSystem
 import Foundation
 
-/// The results of a sweep: `DIR/results.sqlite`.
+/// The stored results of a sweep, kept in the SQLite database `results.sqlite` in the sweep's directory.
 package struct ResultSet: Sendable {
-  package let folder: String
+  package let directory: String
   let file: DatabaseFile
 
   static let fileName = "results.sqlite"
 
-  package var path: String { Self.path(in: folder) }
+  package var path: String { Self.path(in: directory) }
 
-  static func path(in folder: String) -> String { (folder.hasSuffix("/") ? folder : folder + "/") + fileName }
+  static func path(in directory: String) -> String {
+    (directory.hasSuffix("/") ? directory : directory + "/") + fileName
+  }
 
   // MARK: Opening
 
-  /// Opens an existing result set, after checking its complete contents.
+  /// Opens an existing result set and validates all of its contents.
   ///
-  /// - Throws: `ResultError` if there is no file, if it is another database, or if it is damaged.
-  package static func open(_ folder: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
-    let path = path(in: folder)
-    guard FileManager.default.fileExists(atPath: folder) else {
-      throw .bad(path: folder, "there is no such folder; expected one that a sweep has written")
+  /// - Throws: `ResultError` if the file is missing, corrupt, or not a Faultline database.
+  package static func open(_ directory: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
+    let path = path(in: directory)
+    guard FileManager.default.fileExists(atPath: directory) else {
+      throw .bad(path: directory, "there is no such directory; expected one written by a sweep")
     }
     guard FileManager.default.fileExists(atPath: path) else {
-      throw .bad(path: folder, "holds no \(fileName); expected a folder that a sweep has written")
+      throw .bad(path: directory, "contains no \(fileName); expected a directory written by a sweep")
     }
-    let set = ResultSet(folder: folder, file: try connect(path, readOnly: readOnly))
+    let set = ResultSet(directory: directory, file: try connect(path, readOnly: readOnly))
     try set.check()
     return set
   }
 
-  /// Opens the result set in a folder, or creates it if there is none yet.
-  package static func openOrCreate(_ folder: String) throws(ResultError) -> ResultSet {
+  /// Opens the result set in a directory, or creates it if there is none yet.
+  package static func openOrCreate(_ directory: String) throws(ResultError) -> ResultSet {
     do {
-      try ConfinedPath(folder).createDirectory()
+      try ConfinedPath(directory).createDirectory()
     } catch {
-      throw .inputOutput(path: folder, "cannot make the folder: \(error)")
+      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
     }
-    let set = ResultSet(folder: folder, file: try connect(path(in: folder), readOnly: false))
-    // A full disk or a kill before the first transaction leaves an empty file, which SQLite takes for a new database.
+    let set = ResultSet(directory: directory, file: try connect(path(in: directory), readOnly: false))
+    // A full disk or a kill before the first transaction leaves an empty file, which SQLite treats as a new database.
     if try set.read(Self.isEmpty) { try set.write { try ResultSchema.create($0) } } else { try set.check() }
     return set
   }
@@ -48,20 +50,20 @@ package struct ResultSet: Sendable {
     try database.first(Int.self, "PRAGMA page_count") == 0
   }
 
-  /// Whether a folder has results. An empty file does not count.
-  package static func exists(in folder: String) -> Bool {
-    let attributes = try? FileManager.default.attributesOfItem(atPath: path(in: folder))
+  /// Returns true if the directory contains a non-empty `results.sqlite`.
+  package static func exists(in directory: String) -> Bool {
+    let attributes = try? FileManager.default.attributesOfItem(atPath: path(in: directory))
     return attributes.map { ($0[.size] as? Int) != 0 } ?? false
   }
 
-  /// Whether a folder contains a file for results, even if it is empty.
-  package static func hasFile(in folder: String) -> Bool {
-    FileManager.default.fileExists(atPath: path(in: folder))
+  /// Returns true if the directory contains `results.sqlite`, even if the file is empty.
+  package static func hasFile(in directory: String) -> Bool {
+    FileManager.default.fileExists(atPath: path(in: directory))
   }
 
-  /// The number of runs in a folder, without checking their contents; nil if it has no results.
-  package static func count(in folder: String) -> Int? {
-    guard exists(in: folder), let file = try? connect(path(in: folder), readOnly: true) else { return nil }
+  /// Returns the number of runs stored in a directory without validating them, or nil if it has no results.
+  package static func count(in directory: String) -> Int? {
+    guard exists(in: directory), let file = try? connect(path(in: directory), readOnly: true) else { return nil }
     return try? file.read { try $0.first(Int.self, "SELECT count(*) FROM runs") }
   }
 
@@ -95,15 +97,15 @@ package struct ResultSet: Sendable {
       )
     }
     guard found.id == ResultSchema.applicationID else {
-      throw .bad(path: path, "is a database of something else; expected the results of a sweep")
+      throw .bad(path: path, "is not a Faultline database; expected the results of a sweep")
     }
     guard found.format == ResultSchema.format else {
       throw .bad(
         path: path, "has format \(found.format); expected \(ResultSchema.format), which this version reads")
     }
     let damage = try read { database -> String? in
-      let answer = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
-      guard answer == "ok" else { return "\(answer); expected the results of a sweep, whole" }
+      let checkResult = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
+      guard checkResult == "ok" else { return "\(checkResult); expected intact sweep results" }
       return try ResultSchema.damage(in: database)
     }
     if let damage { throw .bad(path: path, "is damaged: \(damage)") }
@@ -128,11 +130,12 @@ package struct ResultSet: Sendable {
     }
   }
 
-  /// Damaged files are reported as bad input, and all other errors, such as a full disk, as input/output errors.
+  /// Converts an error to a `ResultError`. Corruption is bad input; anything else, such as a full disk, is an I/O
+  /// error.
   static func failure(_ path: String, _ error: any Error) -> ResultError {
     if let error = error as? ResultError { return error }
     guard let error = error as? DatabaseError else { return .bad(path: path, "is damaged: \(error)") }
-    if error.isDamage { return .bad(path: path, "is damaged: \(error); expected the results of a sweep, whole") }
+    if error.isCorruption { return .bad(path: path, "is damaged: \(error); expected intact sweep results") }
     return .inputOutput(
       path: path, error.isBusy ? "is in use by another process" : "cannot be read or written: \(error)")
   }

@@ -2,27 +2,29 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The utility of healing policies in a suite of scenarios, and their places between doing nothing and the oracle.
+/// The scores of self-healing policies on a scenario suite. Each policy's `utility` measure is scaled so that no
+/// healing scores 0, and an oracle that knows the injected faults scores 100.
 package struct Scores {
-  /// The means of the measures of one run, by name.
+  /// The mean of each measure in one run, keyed by measure name.
   private typealias Run = [String: Double]
 
-  /// The first is the lower reference, and the last is the upper one.
+  /// The policy names. The first is the no-healing baseline, and the last is the oracle.
   package let policies: [String]
   package let scenarios: [String]
   package let seeds: ClosedRange<Int64>
-  /// By scenario, policy and seed.
+  /// The runs, indexed by scenario, policy and seed.
   private let runs: [[[Run]]]
 
   package static let defaultPolicy = "guarded"
 
-  /// The columns of `csv`. Durations are in nanoseconds.
+  /// The measures exported as columns of `csv`. Durations are in nanoseconds.
   private static let measures = [
     "utility", "availability", "degraded_answers", "remedies", "spare_time", "response_time",
   ]
 
-  /// - Parameter results: a complete sweep with the same seeds everywhere, and with one point for each of `policies`.
-  /// - Throws: `ResultError` if a run has no utility.
+  /// Loads the scores from a complete sweep that has one grid point per policy and the same seeds at every point.
+  ///
+  /// - Throws: `ResultError` if a run lacks the utility measure from which the scores are computed.
   package init(_ results: ResultSet, policies: [String]) throws(ResultError) {
     let sets = try results.sets()
     let seeds = sets[0].set.seeds
@@ -32,7 +34,7 @@ package struct Scores {
         try policies.indices.map { try Self.runs(PointRuns(database: database, set: id, point: $0), seeds) }
       }
       guard ofScenario.joined().allSatisfy({ $0["utility"] != nil }) else {
-        throw ResultError.bad(path: set.path, "a run has no utility; expected a mesh with `requests`")
+        throw ResultError.bad(path: set.path, "a run has no utility measure; use a mesh with `requests`")
       }
       runs.append(ofScenario)
     }
@@ -52,11 +54,11 @@ package struct Scores {
     return runs
   }
 
-  // MARK: Figures
+  // MARK: Statistics
 
-  /// One value for each seed.
+  /// Returns a policy's utility for each seed.
   ///
-  /// - Parameter scenario: nil for the mean of all scenarios.
+  /// - Parameter scenario: the index of a scenario, or nil to average over all scenarios.
   private func utilities(_ policy: Int, in scenario: Int?) -> [Double] {
     let chosen = scenario.map { [runs[$0]] } ?? runs
     return (0..<seeds.count).map { seed in
@@ -72,12 +74,14 @@ package struct Scores {
     Intervals.mean(utilities(policy, in: scenario))
   }
 
-  /// The points of utility above the lower reference, on the same seeds.
+  /// Returns how much higher a policy's utility is than the baseline's, in percentage points, by comparing runs
+  /// with the same seed.
   package func gain(_ policy: Int, in scenario: Int?) -> Estimate { Intervals.mean(gains(policy, in: scenario)) }
 
-  /// The gain as a percentage of the oracle's; nil if the oracle gains less than one point.
+  /// Returns a policy's utility gain as a percentage of the oracle's gain, or nil if the oracle gains less than one
+  /// percentage point.
   ///
-  /// The interval is that of a ratio of paired means (Cochran, "Sampling Techniques", 1977, section 6.4).
+  /// The confidence interval uses the ratio estimator (Cochran, "Sampling Techniques", 1977, section 6.4).
   package func score(_ policy: Int, in scenario: Int?) -> Estimate? {
     let possible = gain(policies.count - 1, in: scenario).value
     guard possible >= 1 else { return nil }
@@ -86,31 +90,31 @@ package struct Scores {
     return Intervals.mean(pairs.map { 100 * (ratio + ($0 - ratio * $1) / possible) })
   }
 
-  /// The scenario in which a policy gains least.
+  /// Returns the index of the scenario in which a policy has the smallest utility gain over the baseline.
   package func worstScenario(_ policy: Int) -> Int {
     scenarios.indices.min { gain(policy, in: $0).value < gain(policy, in: $1).value } ?? 0
   }
 
   // MARK: Tables
 
-  /// `97.3 ± 0.4`
+  /// Formats an estimate, such as `97.3 ± 0.4`.
   static func text(_ estimate: Estimate?) -> String {
     func tenths(_ value: Double) -> String { "\(Double(Int((value * 10).rounded())) / 10)" }
     guard let estimate else { return "–" }
     return tenths(estimate.value) + (estimate.high.map { " ± \(tenths($0 - estimate.value))" } ?? "")
   }
 
-  /// The utility in each scenario, followed by the figures of the whole suite. The first row has the heads.
+  /// The table cells: a header row, the utility in each scenario, and the totals for the suite.
   var table: [[String]] {
     func row(_ name: String, _ figure: (Int) -> Estimate?) -> [String] {
       [name] + policies.indices.map { Self.text(figure($0)) }
     }
     var rows = [["utility, %"] + policies]
-    for (place, name) in scenarios.enumerated() { rows.append(row(name) { utility($0, in: place) }) }
+    for (position, name) in scenarios.enumerated() { rows.append(row(name) { utility($0, in: position) }) }
     rows.append(row("all scenarios") { utility($0, in: nil) })
     rows.append(row("least gain over \(policies[0])") { gain($0, in: worstScenario($0)) })
-    if let usual = policies.firstIndex(of: Self.defaultPolicy) {
-      let base = utilities(usual, in: nil)
+    if let defaultIndex = policies.firstIndex(of: Self.defaultPolicy) {
+      let base = utilities(defaultIndex, in: nil)
       rows.append(
         row("gain over \(Self.defaultPolicy)") { Intervals.mean(zip(utilities($0, in: nil), base).map(-)) })
     }
@@ -120,7 +124,7 @@ package struct Scores {
 
   package var markdown: String { MarkdownTable.text(table, textColumns: 1) }
 
-  /// One line for each run.
+  /// The results as CSV, with one line per run.
   package var csv: [UInt8] {
     let titles = Self.measures.map { $0.hasSuffix("_time") ? $0 + "_ns" : $0 }
     var bytes = ResultSet.line(["scenario", "policy", "seed"] + titles)

@@ -3,8 +3,8 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineReports
 
-/// A static page with the results of a sweep: each way of failing once, the grid of settings as maps, and the
-/// distribution of each measure over the seeds. The same rows always give the same bytes.
+/// A static HTML report of a sweep: its distinct failures, heat maps of the grid, and the distribution of each
+/// measure over the seeds. The output is deterministic.
 package struct SweepPage {
   private let summary: SweepSummary
   private let distributions: [SweepSummary.Distribution]
@@ -15,11 +15,11 @@ package struct SweepPage {
   }
 
   package var bytes: [UInt8] {
-    let words = [
+    let headerItems = [
       summary.subject, HumanFormat.count(UInt64(summary.runs), "run"),
       HumanFormat.count(UInt64(summary.points.count), "point"), "version \(summary.version)",
     ]
-    return PageFrame.page("Sweep of \(summary.subject)", words) { html in
+    return PageFrame.page("Sweep of \(summary.subject)", headerItems) { html in
       verdict(&html)
       groups(&html)
       let names = summary.scenarios
@@ -38,10 +38,10 @@ package struct SweepPage {
       if !summary.isComplete {
         html.element(
           "p",
-          "\(HumanFormat.count(UInt64(summary.asked - summary.runs))) of the \(HumanFormat.count(UInt64(summary.asked), "seed")) asked for have not run."
+          "\(HumanFormat.count(UInt64(summary.requested - summary.runs))) of the \(HumanFormat.count(UInt64(summary.requested), "seed")) requested have not run."
         )
       }
-      for doubt in summary.doubts { html.element("p", doubt) }
+      for inconclusiveReason in summary.inconclusiveReasons { html.element("p", inconclusiveReason) }
     }
   }
 
@@ -49,15 +49,15 @@ package struct SweepPage {
     guard !summary.groups.isEmpty else { return }
     let most = Double(summary.groups.map(\.seeds).max() ?? 1)
     html.element("section id=\"groups\"") { html in
-      html.element("h2", "Ways of failing")
-      html.note("Seeds that failed in the same way are one; the sentence and the command are of the first of them.")
+      html.element("h2", "Distinct failures")
+      html.note("Seeds that failed in the same way are grouped. Each row describes the first seed of its group.")
       html.table(
-        heads: ["seeds", "", "", "what happened first"], numbers: [0],
+        headers: ["seeds", "", "", "first occurrence"], numbers: [0],
         rows: summary.groups.map { group in
-          let place = [group.scenario, group.settings].filter { !$0.isEmpty }.joined(separator: ", ")
+          let pointName = [group.scenario, group.settings].filter { !$0.isEmpty }.joined(separator: ", ")
           return [
             .text("\(group.seeds)"), .drawing(Self.bar(Double(group.seeds) / most)),
-            .lines([place, group.fingerprint]),
+            .lines([pointName, group.fingerprint]),
             .command("Seed \(group.seed) \(group.sentence).", command: group.replay),
           ]
         })
@@ -88,11 +88,11 @@ package struct SweepPage {
   private func charts(_ distributions: [SweepSummary.Distribution], points: Int, _ html: inout Markup) {
     let drawn = distributions.grouped(by: \.name).map(\.elements)
     let flat = drawn.filter { all in Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count == 1 }
-    html.element("h3", "Measures over the seeds")
+    html.element("h3", "Distribution of measures across seeds")
     html.note(
-      "Share of the seeds whose run stayed at or below a value, with the 95 % band of Dvoretzky, Kiefer and Wolfowitz; the mark is the median."
-        + (points > CumulativeDrawing.most
-          ? " The first \(CumulativeDrawing.most) of \(points) points are drawn." : ""))
+      "Fraction of seeds at or below each value, with a 95 % Dvoretzky–Kiefer–Wolfowitz band. A tick marks the median."
+        + (points > CumulativeDrawing.maxCurves
+          ? " The first \(CumulativeDrawing.maxCurves) of \(points) points are shown." : ""))
     if points > 1 { html.legend(of: distributions.map(\.settings).distinct) }
     html += "<div class=\"charts\">\n"
     for all in drawn where Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count > 1 {
@@ -101,7 +101,7 @@ package struct SweepPage {
     html += "</div>\n"
     if !flat.isEmpty {
       let same = flat.map { "\($0[0].name.inWords) \(HumanFormat.figure($0[0].values[0], unit: $0[0].unit))" }
-      html.note("The same in every run: \(same.joined(separator: ", ")).")
+      html.note("These measures were the same in every run: \(same.joined(separator: ", ")).")
     }
   }
 
@@ -109,7 +109,7 @@ package struct SweepPage {
     let rows = points.flatMap { point in
       point.expectations.map { expectation -> [Markup.Cell] in
         [
-          .text(point.settings), .text(expectation.name), .text("\(expectation.held)"),
+          .text(point.settings), .text(expectation.name), .text("\(expectation.passed)"),
           .text("\(expectation.violated)"), .text("\(expectation.inconclusive)"),
           .text(expectation.violatedShare.percentRange),
         ]
@@ -117,7 +117,8 @@ package struct SweepPage {
     }
     html.element("h3", "Expectations")
     html.table(
-      heads: ["", "", "held", "missed", "not judged", "missed, with 95 % confidence"], numbers: [2, 3, 4, 5],
+      headers: ["", "", "passed", "violated", "not checked", "violation rate (95 % interval)"],
+      numbers: [2, 3, 4, 5],
       rows: rows)
   }
 }

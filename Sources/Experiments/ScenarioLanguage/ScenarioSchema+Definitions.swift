@@ -9,17 +9,18 @@ extension ScenarioSchema {
     [
       "duration": [
         "type": "string", "pattern": .text("^\(durationPattern)$"),
-        "description": "A number with its unit (ns, us, ms, s, m, h, d), such as 10ms or 1m30s; at most 10 years.",
+        "description": "A duration with a unit (ns, us, ms, s, m, h, d), such as 10ms or 1m30s; at most 10 years.",
       ],
       "range": [
-        "description": "Two durations, the first below the second: 150ms..300ms.",
+        "description": "An ascending range of durations, such as 150ms..300ms.",
         "anyOf": [
           ["type": "string", "pattern": .text("^\(durationPattern)\\.\\.\(durationPattern)$")],
           ["type": "array", "minItems": 2, "maxItems": 2, "items": reference("duration")],
         ],
       ],
       "percentage": [
-        "type": "string", "pattern": #"^[0-9]+(\.[0-9]+)?%$"#, "description": "From 0% to 100%, such as 0.1%.",
+        "type": "string", "pattern": #"^[0-9]+(\.[0-9]+)?%$"#,
+        "description": "A percentage from 0% to 100%, such as 0.1%.",
       ],
       "size": [
         "type": "string", "pattern": #"^[0-9]+(\.[0-9]+)?(B|kB|MB|GB|KiB|MiB|GiB)$"#,
@@ -34,24 +35,27 @@ extension ScenarioSchema {
       "distribution": distribution,
       "nodeName": [
         "type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,31}$",
-        "description": "The name of a node. Client names (c1, c2, …) and words that select hosts are not allowed.",
+        "description": "The name of a node. Client names (c1, c2, …) and selector keywords are not allowed.",
       ],
       "hostName": ["type": "string", "description": "The name of a node or of a client (c1, c2, …)."],
       "hosts": [
-        "description": "One host or several.",
+        "description": "One or more hosts.",
         "anyOf": [reference("hostName"), ["type": "array", "minItems": 1, "items": reference("hostName")]],
       ],
       "selector": [
-        "description": "Names of hosts, or a word such as leader, which is resolved when the fault begins.",
+        "description":
+          "The target hosts: host names, or a keyword such as leader that is resolved when the fault begins.",
         "anyOf": [
           ["enum": .words(Grammar.selectorWords)], reference("hosts"), domain(.zone), domain(.rack),
-          map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "How many nodes."))]),
           map(
-            "Nodes of a role.", required: ["role"],
+            "Selects live nodes at random.", required: ["random"],
+            [("random", integer(1...10_000, "The number of nodes to select."))]),
+          map(
+            "Selects nodes by role.", required: ["role"],
             [("role", ["type": "string"]), ("select", reference("selector"))]),
         ],
       ],
-      "timedFault": fault(FaultTerms.once()), "repeatingFault": FaultTerms.repeating.schema,
+      "timedFault": fault(FaultParameters.once()), "repeatingFault": FaultParameters.repeating.schema,
     ]
   }
 
@@ -64,8 +68,8 @@ extension ScenarioSchema {
     return Section("", kind.blank) { keys }.properties(hasDefaults: false)
   }
 
-  /// A map with one of the actions beside the keys of a section.
-  static func fault(_ section: Section<FaultTerms>) -> SchemaValue {
+  /// Returns the schema for a map with the keys of `section` and exactly one action.
+  static func fault(_ section: Section<FaultParameters>) -> SchemaValue {
     oneOf(
       Grammar.actions,
       in: map(

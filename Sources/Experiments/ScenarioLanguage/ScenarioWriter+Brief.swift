@@ -8,15 +8,15 @@ extension ScenarioWriter {
   ///
   /// - Parameters:
   ///   - comments: comment lines for the beginning of the file, without `#`.
-  ///   - folder: where the file will be, if its paths are to be relative to that folder.
-  package static func brief(_ scenario: Scenario, comments: [String] = [], in folder: String? = nil) -> String {
+  ///   - directory: the output directory, to which paths are made relative; nil to keep them unchanged.
+  package static func brief(_ scenario: Scenario, comments: [String] = [], in directory: String? = nil) -> String {
     let head = comments.map(commentLine).joined()
     var portable = scenario
-    if let folder, let settings = scenario.cluster.program.processes {
-      portable.cluster.program.settings = settings.portable(in: folder)
+    if let directory, let settings = scenario.cluster.program.processes {
+      portable.cluster.program.settings = settings.portable(in: directory)
     }
     var full = yaml(portable, isBrief: true)
-    if let folder { full = withPortablePaths(full, in: folder) }
+    if let directory { full = withPortablePaths(full, in: directory) }
     // The defaults are those of a minimal scenario with the same duration, program and number of nodes.
     guard let plain = try? ScenarioReader.read(text: bare(scenario), file: "") else { return head + full }
     let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path) + ["disks:\n  filesystem: ext4"])
@@ -25,14 +25,15 @@ extension ScenarioWriter {
     }
     let text = head + Leaf.text(kept)
     // Some defaults depend on other values, so leaving out a line may have changed the scenario.
-    let file = folder.map { $0 + "/scenario.yaml" } ?? ""
+    let file = directory.map { $0 + "/scenario.yaml" } ?? ""
     guard let again = try? ScenarioReader.read(text: text, file: file), again == scenario else {
       return head + full
     }
     return text
   }
 
-  /// Comments quote programs. A line break would end the comment, and other characters could make the file unreadable.
+  /// Formats a sanitized YAML comment. The text may quote program output, whose line breaks or control characters
+  /// would corrupt the file.
   private static func commentLine(_ text: String) -> String {
     let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
       if scalar.properties.isWhitespace { return " " }
@@ -52,7 +53,7 @@ extension ScenarioWriter {
     return text + "expect: [{measure: messages_sent, at_least: 0}]\n"
   }
 
-  /// A line of canonical YAML, with the lines of the keys that contain it.
+  /// A line of canonical YAML, together with the lines of its parent keys.
   private struct Leaf {
     let path: String
     /// The lines that open the enclosing maps and lists, the outermost first.
@@ -68,7 +69,7 @@ extension ScenarioWriter {
         let isProgram = line.hasPrefix("  program:") && !line.hasSuffix(" \(Scenario.programs[0].name)")
         return line.hasPrefix("  nodes:") || isProgram
       }
-      // Another workload than `register` has another default mix.
+      // Workloads other than `register` have a different default mix.
       if line.hasPrefix("  mix:"), hasType { return true }
       return isRequired || first.hasPrefix("workload") && (line.hasPrefix("  rate:") || line.hasPrefix("  think:"))
     }

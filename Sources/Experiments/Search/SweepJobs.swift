@@ -1,4 +1,4 @@
-/// One seed at one point of a sweep's grid.
+/// A unit of work in a sweep: one seed to run with one parameter combination.
 package struct SweepJob: Hashable, Sendable {
   /// The index of the point, counted over all scenarios of the sweep.
   package let point: Int
@@ -10,9 +10,9 @@ package struct SweepJob: Hashable, Sendable {
   }
 }
 
-/// A part of a sweep: `3/16` is the third of sixteen.
+/// A subset of a sweep's jobs. For example, `3/16` is the third of 16 shards.
 package struct Shard: Hashable, Sendable {
-  /// Counted from 1.
+  /// The 1-based shard number.
   package let number: Int
   package let count: Int
 
@@ -27,7 +27,7 @@ package struct Shard: Hashable, Sendable {
 }
 
 /// The jobs of a sweep, in order. Each seed runs at every point before the next seed starts, so a sweep that is stopped
-/// early has covered the same seeds at all points. The jobs are distributed over the shards in turn.
+/// early has covered the same seeds at all points. The jobs are distributed round-robin over the shards.
 package struct SweepJobs: Sequence, IteratorProtocol, Sendable {
   package struct Point: Sendable {
     package let seeds: ClosedRange<UInt64>
@@ -45,7 +45,7 @@ package struct SweepJobs: Sequence, IteratorProtocol, Sendable {
   private let length: UInt64
   private var offset: UInt64 = 0
   private var point = 0
-  /// The number of jobs so far, those of other shards included.
+  /// The number of jobs enumerated so far, across all shards.
   private var number = 0
 
   package init(_ points: [Point], shard: Shard = .whole) {

@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineObservability
 import FaultlineOutcomes
@@ -11,15 +12,15 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// `faultline alerts`: rehearses alerting rules on simulated incidents.
+/// `faultline alerts`: tests alerting rules against simulated incidents.
 struct AlertsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "alerts", abstract: "Test Prometheus alerting rules on the faults of scenarios.",
+    commandName: "alerts", abstract: "Test Prometheus alerting rules against injected faults.",
     discussion: """
-      Runs each seed with and without its faults, and lets Prometheus' promtool evaluate the rules on the metrics. \
-      Prints which fault fires which alert after how long, which incidents fire none, and which alerts fire without a \
-      fault. Exit codes: 0 every alert was judged · 2 an alert could not be judged, for example because its metric does \
-      not exist · 65 bad rules or scenarios · 69 promtool is missing.
+      Runs each seed with and without its faults, and evaluates the rules on the metrics with promtool. Prints \
+      which alert each fault fires and how soon, which incidents fire none, and which alerts fire without a fault. \
+      Exit codes: 0 every alert was evaluated · 2 an alert could not be evaluated, for example because its metric \
+      does not exist · 65 bad rules or scenarios · 69 promtool is missing.
       """)
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, markdown, json }
@@ -27,27 +28,27 @@ struct AlertsCommand: AsyncParsableCommand {
   @Argument(help: "A Prometheus rule file.", completion: .file(extensions: ["yaml", "yml"]))
   var rules: String
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(
-    help: ArgumentHelp("Run each scenario with every seed from A to B, instead of its own.", valueName: "A..B"))
+    help: ArgumentHelp("Run each scenario with every seed from A to B, overriding `seed`.", valueName: "A..B"))
   var seeds: SeedRange?
 
   @Option(
     help: ArgumentHelp(
-      "Divide the durations in the rules by this number, and telemetry.interval too, which is then 30s by default. With 60, minutes become seconds.",
+      "Divide the rules' durations and telemetry.interval (default: 30s) by this factor; 60 turns minutes into seconds.",
       valueName: "factor"))
   var shorten: Int64?
 
   @Option(
     help: ArgumentHelp(
-      "Store the first run of each scenario below this folder, with alerts on its page.", valueName: "dir"))
+      "Store each scenario's first run in this directory. Its report shows the alerts.", valueName: "dir"))
   var out: String?
 
   @OptionGroup var settings: Settings
 
-  @Option(help: "The form of the result on standard output.")
+  @Option(help: "The output format.")
   var format: Format = .text
 
   @Flag(help: "Print only the result and errors, no progress.")
@@ -57,7 +58,7 @@ struct AlertsCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...30_000).contains(shorten ?? 1) else {
-      throw ValidationError("--shorten is a number from 1 to 30000")
+      throw ValidationError("--shorten must be from 1 to 30000")
     }
   }
 
@@ -67,7 +68,8 @@ struct AlertsCommand: AsyncParsableCommand {
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     for file in files { _ = try interval(of: file) }
     let runs = PlannedRun.all(files, seed: nil, seeds: seeds)
-    let (store, runsPerFile) = (out.map(RunStore.init), runs.count / files.count)
+    let store = out.map(RunStore.init)
+    let runsPerFile = runs.count / files.count
     try store?.prepare()
     let display = ProgressDisplay(isOn: !quiet, runs: UInt64(runs.count))
     defer { display.clear() }
@@ -89,15 +91,15 @@ struct AlertsCommand: AsyncParsableCommand {
 
   private func interval(of file: ScenarioFile) throws -> Nanoseconds {
     let scenario = file.scenario
-    guard let shorten else { return scenario.telemetry.interval ?? scenario.usualSamplingInterval }
+    guard let shorten else { return scenario.telemetry.interval ?? scenario.defaultSamplingInterval }
     let interval = Nanoseconds.milliseconds(
       max(1, (scenario.telemetry.interval ?? .seconds(30)).count / 1_000_000 / shorten))
-    let (samples, most) = (
-      scenario.duration.count / interval.count, TelemetrySettings.mostSamples(nodes: scenario.cluster.nodes.count)
-    )
-    guard samples <= most else {
+    let samples = scenario.duration.count / interval.count
+    let maxSampleCount = TelemetrySettings.maxSamples(nodes: scenario.cluster.nodes.count)
+    guard samples <= maxSampleCount else {
       throw CommandError(
-        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(most)")
+        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(maxSampleCount)"
+      )
     }
     return interval
   }
@@ -106,13 +108,13 @@ struct AlertsCommand: AsyncParsableCommand {
     throws -> RehearsedRun
   {
     var scenario = planned.file.scenario
-    // The rules are to see all of an incident, even one that violates an invariant.
+    // The rules must see the whole incident, even if it violates an invariant.
     scenario.onViolation = .continue
     let interval = try interval(of: planned.file)
     scenario.telemetry.interval = interval
     func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
       let run = Run(scenario, seed: planned.seed, telemetry: TelemetryPlan(scenario, spans: spans))
-      let result = try run.perform(isDrawn: spans, progress: display.follow(scenario))
+      let result = try run.perform(rendersReport: spans, progress: display.follow(scenario))
       return (result, try engine.evaluate(result.telemetry, every: interval))
     }
     let start = ContinuousClock.now
@@ -121,11 +123,13 @@ struct AlertsCommand: AsyncParsableCommand {
       let summary = result.summary(
         version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
       let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
-      let folder = try store.keep(result, summary, draws: result.events <= Run.mostDrawnEvents, adding: [alerts]) {
+      let directory = try store.keep(
+        result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [alerts]
+      ) {
         !Interruption.isRequested
       }
       display.clear()
-      if !quiet { Terminal.tell("\(DrawnRun.attachment(in: folder))\n") }
+      if !quiet { Terminal.log("\(HTMLReportFile.attachment(in: directory))\n") }
     }
     defer { display.finishRun() }
     return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {

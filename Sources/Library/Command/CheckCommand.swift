@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineHistories
 import FaultlineLanguage
 import FaultlineNode
@@ -8,15 +9,15 @@ import FaultlineReports
 import FaultlineSystem
 import FaultlineWorkloads
 
-/// `faultline check`: checks client histories, both from other tools and from runs.
+/// `faultline check`: checks the consistency of client histories recorded by Faultline or by other tools.
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check",
-    abstract: "Check client histories: for linearizability, for isolation, or by the invariants of a workload.",
+    abstract: "Check client histories for linearizability, isolation, or a workload's invariants.",
     discussion: """
-      Reads a run's history.jsonl, and what Jepsen, Elle, Maelstrom and Porcupine write: EDN, JSON and Jepsen's log. \
+      Reads a run's history.jsonl, or a history from Jepsen, Elle, Maelstrom or Porcupine (EDN, JSON, Jepsen log). \
       Files may be compressed with gzip, and '-' is standard input. \
-      Exit codes: 0 every history is correct · 1 a history is not correct · 2 the check used up its budget, or \
+      Exit codes: 0 every history is correct · 1 a history is not correct · 2 the check exhausted its budget, or \
       there was nothing to check · 65 a history is missing or invalid · 74 cannot read.
       """)
 
@@ -27,40 +28,40 @@ struct CheckCommand: ParsableCommand {
   @Option(
     name: [.long, .customLong("workload")],
     help:
-      "What the history is about: \(alternatives(HistorySubject.names)). By default its operations tell, if they can."
+      "The model or workload: \(alternatives(HistorySubject.names)). By default, it is inferred from the operations."
   )
   var model: String?
 
   @Option(
     help: ArgumentHelp(
-      "Value of each key before the first operation, such as 0, '[1 2]' or a text; by default none.",
+      "Value of each key before the first operation, such as 0, '[1 2]' or a string (default: unset).",
       valueName: "value"))
   var initial: String?
 
   @Option(
     name: [.long, .customLong("consistency-models")],
     help: ArgumentHelp(
-      "What must hold; may be repeated. For a store: \(alternatives(HistorySubject.store(.kv).guarantees)). For transactions: "
+      "The guarantee to check; may be repeated. For a store: \(alternatives(HistorySubject.store(.kv).guarantees)). For transactions: "
         + "\(alternatives(HistorySubject.transactions.guarantees)). The first is the default. For set-full: linearizable.",
       valueName: "guarantee"))
   var guarantee: [String] = []
 
-  @Option(help: "The money in all accounts of a bank; by default that of the first read.")
+  @Option(help: "The expected sum of all balances in the bank workload (default: the sum in the first read).")
   var total: Int64?
 
-  @Flag(help: "Allow the accounts of a bank to be overdrawn.")
+  @Flag(help: "Allow negative account balances in the bank workload.")
   var allowNegativeBalances = false
 
-  @Option(help: "Maximum number of search steps; beyond it, the result is inconclusive.")
-  var budget = Linearizability.standardBudget
+  @Option(help: "The maximum number of search steps. A check that needs more is inconclusive.")
+  var maxSteps = Linearizability.defaultBudget
 
-  @Option(help: ArgumentHelp("Write a page that draws what is wrong.", valueName: "file"))
+  @Option(help: ArgumentHelp("Write an HTML report of the violations.", valueName: "file"))
   var report: String?
 
-  @Option(help: "Print text, or one JSON object per line for each history and guarantee.")
+  @Option(help: "The output format: text, or one line of JSON per history and guarantee.")
   var format: RunCommand.Format = .text
 
-  @Flag(help: "Print nothing about correct histories.")
+  @Flag(help: "Print only histories that do not pass.")
   var quiet = false
 
   private var guarantees: [String] {
@@ -68,46 +69,48 @@ struct CheckCommand: ParsableCommand {
   }
 
   func validate() throws {
-    guard budget >= 1 else { throw ValidationError("--budget is a number of steps from 1; found \(budget)") }
+    guard maxSteps >= 1 else { throw ValidationError("--max-steps must be at least 1; found \(maxSteps)") }
     if let model, HistorySubject(named: model) == nil {
-      throw ValidationError("--model is \(alternatives(HistorySubject.names)); found '\(model)'")
+      throw ValidationError("--model must be \(alternatives(HistorySubject.names)); found '\(model)'")
     }
     let known = HistorySubject.store(.kv).guarantees + HistorySubject.transactions.guarantees
     if let name = guarantees.first(where: { !known.contains($0) && IsolationModel(named: $0) == nil }) {
       throw ValidationError(
-        "--guarantee: found '\(name)'; expected one that --help lists" + suggestion(for: name, among: known))
+        "--guarantee: found '\(name)'; expected a guarantee listed by --help" + suggestion(for: name, among: known))
     }
     if let initial, Value(typed: initial) == nil {
-      throw ValidationError("--initial is EDN, JSON or a text; found '\(initial)', which is not a whole value")
+      throw ValidationError("--initial must be EDN, JSON or a string; found '\(initial)', which is incomplete")
     }
-    guard !histories.isEmpty else { throw ValidationError("name a history, or '-' for standard input") }
+    guard !histories.isEmpty else { throw ValidationError("expected a history file, or '-' for standard input") }
   }
 
   func run() throws {
     if let report { try OutputFile.prepare(report) }
-    var (codes, results) = (Set<ExitCode>(), [(path: String, result: HistoryCheck.Result)]())
+    var codes = Set<ExitCode>()
+    var results = [(path: String, result: HistoryCheck.Result)]()
     for path in histories {
       do {
         for result in try check(path) {
-          try tell(result, about: path)
+          try printResult(result, for: path)
           codes.insert(ExitCode(result.finding.outcome.verdict.exitCode))
           results.append((path, result))
         }
       } catch let error as HistoryError {
-        Terminal.complain("\(error)")
+        Terminal.logError("\(error)")
         codes.insert(.badInput)
       } catch let error as HistoryFile.Unreadable {
-        Terminal.complain("\(path): \(error.reason)")
+        Terminal.logError("\(path): \(error.reason)")
         codes.insert(error.code)
       }
     }
-    if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "page") }
-    // If the histories give several exit codes, the first of these is used.
+    if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "report") }
+    // Exit codes in order of precedence.
     for code in [.inputOutput, .badInput, ExitCode(1), ExitCode(2)] where codes.contains(code) { throw code }
   }
 
   private func check(_ path: String) throws -> [HistoryCheck.Result] {
-    let (name, line) = (path == "-" ? "<stdin>" : path, StatusLine(isOn: !quiet))
+    let name = path == "-" ? "<stdin>" : path
+    let line = StatusLine(isOn: !quiet)
     defer { line.clear() }
     let file = try HistoryFile(path)
     defer { withExtendedLifetime(file) {} }
@@ -117,26 +120,26 @@ struct CheckCommand: ParsableCommand {
     }
     guard var subject = try model.flatMap(HistorySubject.init) ?? HistorySubject(guessedFrom: reader) else {
       throw ValidationError(
-        "the operations of \(name) do not tell what it is about; --model does: \(alternatives(HistorySubject.names))"
+        "cannot infer the model of \(name); set --model to \(alternatives(HistorySubject.names))"
       )
     }
     if let other = guarantees.first(where: { !subject.guarantees.contains(IsolationModel(named: $0)?.name ?? $0) })
     {
-      throw ValidationError("--guarantee \(other) is not about \(subject.words)")
+      throw ValidationError("--guarantee \(other) does not apply to \(subject.description)")
     }
     if initial != nil, case .workload = subject {
-      throw ValidationError("--initial is about a store or registers, and not about \(subject.words)")
+      throw ValidationError("--initial applies to a store or registers, not to \(subject.description)")
     }
     if total != nil || allowNegativeBalances, !subject.isBank {
       let option = total != nil ? "--total" : "--allow-negative-balances"
-      throw ValidationError("\(option) is about a bank, and not about \(subject.words)")
+      throw ValidationError("\(option) applies to the bank workload, not to \(subject.description)")
     }
-    subject.adjust(total: total, allowsDebts: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
-    let check = HistoryCheck(reader: reader, budget: budget) { line.show("judging \(name): \($0) %") }
+    subject.adjust(total: total, allowsNegativeBalances: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
+    let check = HistoryCheck(reader: reader, budget: maxSteps) { line.show("checking \(name): \($0) %") }
     return try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)
   }
 
-  private func tell(_ result: HistoryCheck.Result, about path: String) throws {
+  private func printResult(_ result: HistoryCheck.Result, for path: String) throws {
     let finding = result.finding
     if format == .json {
       try Terminal.write(
@@ -155,7 +158,7 @@ struct CheckCommand: ParsableCommand {
           json.member("anomalies", encoding: result.proofs)
           json.member("ruled_out", encoding: result.ruledOut)
         })
-    } else if !quiet || finding.outcome != .held {
+    } else if !quiet || finding.outcome != .passed {
       try Terminal.print("\(path): \(finding.detail)\n")
     }
   }

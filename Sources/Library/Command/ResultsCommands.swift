@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
@@ -7,21 +8,21 @@ import FaultlineResults
 import FaultlineScenarioLanguage
 import Foundation
 
-/// The options for showing results, which several commands share.
+/// Output options shared by the commands that show sweep results.
 struct ResultsOutput: ParsableArguments {
-  @Option(help: "Print a table, or one JSON object, on standard output.")
+  @Option(help: "The output format: a text table, or one JSON object.")
   var format: RunCommand.Format = .text
 
   @Option(
     help: ArgumentHelp(
       """
-      Print one Markdown table of these measures instead, such as availability,client_latency.p99, with a row for \
+      Print only these measures as a Markdown table, such as availability,client_latency.p99, with a row for \
       each combination of settings.
       """,
       valueName: "names"))
   var measures: MeasureNames?
 
-  @Option(help: ArgumentHelp("Also write the table as CSV to this file.", valueName: "file"))
+  @Option(help: ArgumentHelp("Also write the results as CSV to this file.", valueName: "file"))
   var csv: String?
 
   @Option(
@@ -34,9 +35,9 @@ struct ResultsOutput: ParsableArguments {
 
   func show(_ results: ResultSet, _ summary: SweepSummary) throws {
     var summary = summary
-    let failures = SweptFailures(in: results.folder)
-    for (place, group) in summary.groups.enumerated() {
-      summary.groups[place].artifacts = failures.folder(
+    let failures = SweepFailureStore(in: results.directory)
+    for (index, group) in summary.groups.enumerated() {
+      summary.groups[index].artifacts = failures.directory(
         scenario: group.scenario, seed: group.seed, digest: group.digest)
     }
     let table = measures.map { MeasureTable(summary, measures: $0.names) }
@@ -44,70 +45,72 @@ struct ResultsOutput: ParsableArguments {
       try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
     }
     if let junit {
-      let report = try results.junit(doubts: summary.doubts) { scenario, seed, digest in
-        failures.folder(scenario: scenario, seed: seed, digest: digest).map(DrawnRun.attachment(in:))
+      let report = try results.junit(inconclusiveReasons: summary.inconclusiveReasons) { scenario, seed, digest in
+        failures.directory(scenario: scenario, seed: seed, digest: digest).map(HTMLReportFile.attachment(in:))
       }
       try OutputFile.write(report.utf8, to: junit)
     }
     guard format == .text else { return try Terminal.write(ResultsJSON.line(summary)) }
     if let table, !quiet { try Terminal.print(table.markdown) }
     if quiet, !summary.isComplete {
-      let (runs, asked) = (HumanFormat.count(UInt64(summary.runs)), HumanFormat.count(UInt64(summary.asked)))
-      Terminal.tell("\(results.folder): \(runs) of \(asked) runs have results\n")
+      let runs = HumanFormat.count(UInt64(summary.runs))
+      let requested = HumanFormat.count(UInt64(summary.requested))
+      Terminal.log("\(results.directory): \(runs) of \(requested) runs have results\n")
     }
-    let (style, width) = Terminal.page(STDOUT_FILENO)
+    let (style, width) = Terminal.format(of: STDOUT_FILENO)
     let text = ResultsText.text(summary, style: style, width: width, failuresOnly: quiet || table != nil)
     // A requested table is meant to be copied, so all other text goes to standard error.
-    if table == nil { try Terminal.print(styled: text) } else { Terminal.tell(styled: text) }
+    if table == nil { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
   }
 }
 
 /// `faultline results`: shows the results of a sweep.
 struct ResultsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "results", abstract: "Show the results of a sweep, with 95 % intervals.",
-    discussion: "The exit code is that of the sweep, which is that of its worst seed.")
+    commandName: "results", abstract: "Show the results of a sweep, with 95 % confidence intervals.",
+    discussion: "The exit code reflects the worst verdict in the sweep.")
 
-  @Argument(help: "The folder of a sweep.", completion: .directory)
-  var folder: String
+  @Argument(help: "The directory of a sweep.", completion: .directory)
+  var directory: String
 
   @OptionGroup var output: ResultsOutput
 
   func run() throws {
-    let results = try ResultSet.open(folder)
+    let results = try ResultSet.open(directory)
     let summary = try results.summary()
     try output.show(results, summary)
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
   }
 }
 
-/// `faultline merge`: merges the parts of a sweep.
+/// `faultline merge`: merges the shards of a sweep.
 struct MergeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "merge", abstract: "Merge the parts of a sweep.",
+    commandName: "merge", abstract: "Merge the shards of a sweep.",
     discussion: """
-      The parts must have no seed in common, and must come from the same scenarios and the same version. The exit \
-      code is that of the sweep. It is also 2 if all runs passed, but some runs of the sweep are missing.
+      The shards must have no seed in common, and must come from the same scenarios and the same version. The exit \
+      code reflects the worst verdict. It is 2 if no run failed but some runs of the sweep are missing.
       """)
 
-  @Argument(help: "The folders of the parts.", completion: .directory)
-  var folders: [String]
+  @Argument(help: "The directories of the shards.", completion: .directory)
+  var directories: [String]
 
   @Option(
-    help: ArgumentHelp("Write the merged results to this folder, which must have no results yet.", valueName: "dir")
+    help: ArgumentHelp(
+      "Write the merged results to this directory, which must not already contain results.", valueName: "dir")
   )
   var out: String
 
   @OptionGroup var output: ResultsOutput
 
   func run() throws {
-    let lock = try FolderLock(out)
+    let lock = try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
-    let whole = try ResultSet.merge(folders, into: out) { Terminal.tell("\($0)\n") }
+    let whole = try ResultSet.merge(directories, into: out) { Terminal.log("\($0)\n") }
     let summary = try whole.summary()
     try output.show(whole, summary)
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
-    // A missing part may contain a failure.
+    // A missing shard may contain a failure.
     if !summary.isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
   }
 }
@@ -122,24 +125,24 @@ struct CompareCommand: ParsableCommand {
       A threshold fails if the mean difference exceeds it and the 95 % interval of the difference does not include \
       zero. 'failures' limits the number of seeds that fail only in the later sweep.
 
-      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 a folder has no results, or \
+      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 a directory has no results, or \
       the sweeps have no seed in common.
       """)
 
-  @Argument(help: "The folder of the earlier sweep.", completion: .directory)
+  @Argument(help: "The directory of the earlier sweep.", completion: .directory)
   var before: String
 
-  @Argument(help: "The folder of the later sweep.", completion: .directory)
+  @Argument(help: "The directory of the later sweep.", completion: .directory)
   var after: String
 
   @Option(
     help: ArgumentHelp("Limit how much worse a measure may get; may be repeated.", valueName: "measure=+amount"))
   var threshold: [String] = []
 
-  @Option(help: "Print a table, or one JSON object, on standard output.")
+  @Option(help: "The output format: a text table, or one JSON object.")
   var format: RunCommand.Format = .text
 
-  @Option(help: ArgumentHelp("Also write the comparison as an HTML page to this file.", valueName: "file"))
+  @Option(help: ArgumentHelp("Also write the comparison as an HTML report to this file.", valueName: "file"))
   var report: String?
 
   @Flag(help: "Also show measures without a significant change.")
@@ -170,7 +173,7 @@ struct CompareCommand: ParsableCommand {
     if format == .json {
       try Terminal.write(ComparisonJSON.line(comparison))
     } else if !quiet {
-      let (style, width) = Terminal.page(STDOUT_FILENO)
+      let (style, width) = Terminal.format(of: STDOUT_FILENO)
       try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
     }
     if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }

@@ -1,18 +1,20 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineLanguage
 
-/// The command line. This module handles arguments, progress and exit codes only.
+/// The top-level `faultline` command. Besides parsing arguments, this module orchestrates runs, sweeps, hunts and
+/// crash trials, and decides whether their stored results are still valid.
 struct RootCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: Invocation.executable.lastPathComponent,
-    abstract: "Simulate clusters on virtual time, inject faults, check what happened, and repeat runs exactly.",
+    abstract: "Simulate clusters on virtual time, inject faults, check the results, and reproduce runs exactly.",
     discussion: """
-      Exit codes: 0 every expectation held · 1 a violation · 2 inconclusive · 3 nondeterminism · 64 usage · \
+      Exit codes: 0 all checks passed · 1 a violation · 2 inconclusive · 3 nondeterminism · 64 usage · \
       65 bad input · 69 toolchain missing · 70 internal error · 74 input or output failed · 130 interrupted.
       """,
     version: Version.text,
-    subcommands: [TwinCommand.self, SweepWorkerCommand.self],
+    subcommands: [SecondProcessCommand.self, SweepWorkerCommand.self],
     groupedSubcommands: [
       CommandGroup(
         name: "Main",
@@ -39,19 +41,22 @@ struct RootCommand: AsyncParsableCommand {
     ])
 
   static func main() async {
+    let arguments = Deprecations.currentArguments()
     var command: any ParsableCommand
     do {
-      let words = CommandLine.arguments.dropFirst().map {
+      let resolvedArguments = arguments.map {
         ScenarioFiles.isScenario($0) ? ScenarioFiles.included($0) : $0
       }
-      command = try await asyncParseAsRoot(words)
+      command = try await asyncParseAsRoot(resolvedArguments)
     } catch {
-      if let advice = advice(on: fullMessage(for: error), arguments: CommandLine.arguments.dropFirst()) {
-        Terminal.complain(advice)
+      if let advice = advice(on: fullMessage(for: error), arguments: arguments) {
+        Terminal.logError(advice)
         exit(withError: ExitCode.validationFailure)
       }
       exit(withError: error)
     }
+    // The parent of a twin process has already printed the warnings.
+    if !(command is SecondProcessCommand) { Deprecations.warnAboutKeys() }
     do {
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
@@ -59,20 +64,20 @@ struct RootCommand: AsyncParsableCommand {
     }
   }
 
-  /// A better error message for an unknown command, or for an option that belongs to another command; nil if the
-  /// message of the argument parser is sufficient.
-  private static func advice(on message: String, arguments: ArraySlice<String>) -> String? {
+  /// Returns a more helpful error message for an unknown command or for an option that belongs to another command.
+  /// Returns nil if the argument parser's message is sufficient.
+  private static func advice(on message: String, arguments: [String]) -> String? {
     let commands = configuration.subcommands.filter { $0.configuration.shouldDisplay }
     let names = commands.compactMap { $0.configuration.commandName } + ["help"]
     if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
       !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
     {
-      if ["digests", "mutants", "yardsticks", "raft-script", "bench"].contains(word) {
+      if ["digests", "mutants", "reference-experiments", "raft-script", "bench"].contains(word) {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
       if ["test", "archive", "release", "lab", "live"].contains(word) {
         return
-          "'\(word)' needs the sources of Faultline, and is a command of the script `faultline` in their folder"
+          "'\(word)' is only available through the `faultline` script in a source checkout"
       }
       let hint = suggestion(for: word, among: names)
       return "unknown command '\(word)'" + (hint.isEmpty ? "; expected \(names.joined(separator: ", "))" : hint)
@@ -84,6 +89,6 @@ struct RootCommand: AsyncParsableCommand {
       }
     }.compactMap { $0.configuration.commandName }
     guard let command = arguments.first, !owners.isEmpty, !owners.contains(command) else { return nil }
-    return "\(option) is no option of 'faultline \(command)'; it belongs to \(owners.joined(separator: ", "))"
+    return "\(option) is not an option of 'faultline \(command)'; it belongs to \(owners.joined(separator: ", "))"
   }
 }

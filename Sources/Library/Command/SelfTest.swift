@@ -1,8 +1,10 @@
+import FaultlineCommandCore
 import FaultlineProcesses
 import FaultlineSystem
 import Foundation
 
-/// The scenario that `doctor` runs twice: two containers execute a script from a read-only volume, and meet in a shared one.
+/// The scenario that `doctor` runs twice: two containers execute a script from a read-only volume and exchange
+/// files through a shared volume.
 enum SelfTest {
   private static let programs = ["/bin/sh", "/bin/sleep"]
 
@@ -14,7 +16,8 @@ enum SelfTest {
     x-faultline: {duration: 10s}
     """
 
-  /// It prints an address, so that the runs differ if the host randomizes addresses.
+  /// The script that the self-test's containers run. It prints its own memory map, so that any address
+  /// randomization shows up as a difference between runs.
   private static let script = """
     #!/bin/sh
     set -e
@@ -25,11 +28,11 @@ enum SelfTest {
     exec /bin/sleep 999
     """
 
-  /// nil if both runs pass with the same digest.
+  /// Runs the self-test scenario twice. Returns an error message, or nil if both runs pass with the same digest.
   static func problem() -> String? {
-    let temporary = FaultlineProcesses.RunFolder()
+    let temporary = FaultlineProcesses.ScratchDirectory()
     defer { extendLifetime(temporary) }
-    let directory = temporary.temporaryFolder(for: "doctor")
+    let directory = temporary.temporaryDirectory(for: "doctor")
     do {
       try writeProject(to: directory)
       let command = #"cd "$1" && exec "$0" run compose.yaml --twice --no-report"#
@@ -37,13 +40,13 @@ enum SelfTest {
         ["/bin/sh", "-c", command, Invocation.executable.path, directory], errors: .output,
         environment: ["FAULTLINE_CACHE": "\(directory)/cache", "NO_COLOR": "1"])
       let output = run.rest().split(separator: "\n").map { "\n      \($0)" }.joined()
-      return run.wait().status == 0 ? nil : "it has failed with this output:\(output)"
+      return run.wait().status == 0 ? nil : "the self-test failed with this output:\(output)"
     } catch {
-      return "it cannot be prepared in \(directory): \(error)"
+      return "cannot set up the self-test in \(directory): \(error)"
     }
   }
 
-  /// The image is made of the host's files, so that no registry is needed.
+  /// Writes the Compose project. Its image is built from host files, so no registry is needed.
   private static func writeProject(to directory: String) throws {
     try Data(compose.utf8).write(to: URL(fileURLWithPath: "\(directory)/compose.yaml"))
     try install(Data(script.utf8), as: "\(directory)/start")

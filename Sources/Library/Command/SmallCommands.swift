@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
@@ -11,12 +12,12 @@ struct ValidateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "validate", abstract: "Check scenario files without running them.")
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @OptionGroup var settings: Settings
 
-  @Flag(help: "Print each scenario with all default values.")
+  @Flag(help: "Print each scenario with its default values filled in.")
   var show = false
 
   @Flag(help: "Print nothing if all scenarios are valid.")
@@ -24,7 +25,7 @@ struct ValidateCommand: ParsableCommand {
 
   func run() throws {
     let files = try ScenarioFiles.validate(paths, settings: settings.texts)
-    if !quiet { ScenarioFiles.tellLeftovers(in: paths) }
+    if !quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     for file in files where !quiet {
       if show {
         try Terminal.print(ScenarioWriter.yaml(file.scenario))
@@ -40,12 +41,12 @@ struct ListCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List scenarios with their descriptions.")
 
-  @Argument(help: "Scenario files and folders; by default the folders in scenarios.")
+  @Argument(help: "Scenario files and directories. Defaults to the subdirectories of scenarios/.")
   var paths: [String] = []
 
   func run() throws {
-    let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.subjects() : paths)
-    ScenarioFiles.tellLeftovers(in: paths)
+    let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.scenarioDirectories() : paths)
+    ScenarioFiles.warnAboutSkippedEntries(in: paths)
     for file in files {
       let scenario = file.scenario
       let nodes = HumanFormat.count(UInt64(scenario.cluster.nodes.count), "node")
@@ -56,16 +57,18 @@ struct ListCommand: ParsableCommand {
     }
   }
 
-  /// Every folder directly in `scenarios` that holds scenarios.
-  private static func subjects() throws -> [String] {
+  /// Returns the immediate subdirectories of `scenarios` that contain scenario files.
+  private static func scenarioDirectories() throws -> [String] {
     let home = ScenarioFiles.included("scenarios")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: home)) ?? []
-    let folders = names.sorted().map { "\(home)/\($0)" }.filter { !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty }
-    guard !folders.isEmpty else {
-      throw CommandError(
-        .badInput, "\(home): found no scenarios here; name files or folders, or change to the folder that holds it")
+    let directories = names.sorted().map { "\(home)/\($0)" }.filter {
+      !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty
     }
-    return folders
+    guard !directories.isEmpty else {
+      throw CommandError(
+        .badInput, "\(home): found no scenarios here; pass files or directories, or change to its parent directory")
+    }
+    return directories
   }
 }
 
@@ -74,7 +77,8 @@ struct SchemaCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "schema", abstract: "Print the JSON Schema of scenario files.")
 
-  /// For maintainers of the documentation.
+  /// The path of a Markdown document in which to regenerate the tables of scenario keys. Used to maintain the
+  /// documentation.
   @Option(
     help: ArgumentHelp("Print this document with updated tables of keys instead.", visibility: .hidden),
     completion: .file(extensions: ["md"]))

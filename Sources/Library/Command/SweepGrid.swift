@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineReports
 import FaultlineResults
@@ -7,10 +8,11 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import Foundation
 
-/// The runs of a sweep: every scenario at every point of its grid. All scenarios are read before any of them runs.
+/// The parameter grid of a sweep, with one point per scenario and combination of settings. All scenarios are loaded
+/// before any of them runs.
 struct SweepGrid {
   struct Point {
-    /// The index in `sets`; `number` is the index of the point in that set.
+    /// The index of this point's scenario in `SweepGrid.sets`.
     let set: Int
     let number: Int
     /// The scenario at this point in canonical form, as it is sent to workers.
@@ -20,48 +22,51 @@ struct SweepGrid {
 
   private(set) var sets: [PlannedSet] = []
   private(set) var points: [Point] = []
-  /// For each set, the scenarios at those of its points that start processes.
+  /// For each element of `sets`, the scenarios of the grid points that start real processes.
   private(set) var pointsWithProcesses: [[Scenario]] = []
 
-  /// - Parameter seeds: replace the scenarios' own seeds, which are those of the `sweep` section or else the scenario's
-  ///   one seed.
-  /// - Throws: an error with exit code 65, and a usage error if a seed is too large for a sweep.
+  /// Reads the scenarios and expands their grids.
+  ///
+  /// - Parameter seeds: overrides `sweep.seeds` and the scenario's own seed.
+  /// - Throws: an error with exit code 65 if a scenario is invalid, or a usage error if a seed is too large.
   static func read(_ paths: [String], settings: [String], seeds: ClosedRange<UInt64>?) throws -> SweepGrid {
-    if let seeds, seeds.upperBound > SweepPlan.greatestSeed {
-      throw ValidationError("--seeds of a sweep end at \(SweepPlan.greatestSeed)")
+    if let seeds, seeds.upperBound > SweepPlan.maxSeed {
+      throw ValidationError("in a sweep, the values of --seeds must not exceed \(SweepPlan.maxSeed)")
     }
     let given = try ScenarioFiles.settings(settings)
     let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
-      var (points, impossible): ([String], Scenario?) = ([], nil)
+      var points: [String] = []
+      var unsupported: Scenario?
       var withProcesses: [Scenario] = []
       let scenario = try ScenarioReader.read(path: path, settings: given) {
         points.append(ScenarioWriter.yaml($0))
         if $0.cluster.program.startsProcesses { withProcesses.append($0) }
-        if $0.identity?.settings.obstacle != nil { impossible = $0 }
+        if $0.identity?.settings.unmetRequirement != nil { unsupported = $0 }
       }
       if points.isEmpty, scenario.cluster.program.startsProcesses { withProcesses = [scenario] }
       return (
-        file: ScenarioFile(path: path, scenario: scenario), points: points, impossible: impossible, withProcesses
+        file: ScenarioFile(path: path, scenario: scenario), points: points, unsupported: unsupported, withProcesses
       )
     }
     var grid = SweepGrid()
-    var places: [String: String] = [:]
-    for (file, points, impossible, withProcesses) in files {
-      try (impossible ?? file.scenario).requireMachine(file.path)
+    var pathsByName: [String: String] = [:]
+    for (file, points, unsupported, withProcesses) in files {
+      try (unsupported ?? file.scenario).requireHostSupport(file.path)
       if let reason = file.scenario.cluster.program.processes?.realTimeReason {
-        Terminal.tell("warning: \(file.path) runs in real time and cannot be repeated, because \(reason)\n")
+        Terminal.log("warning: \(file.path) runs in real time and is not reproducible, because \(reason)\n")
       }
       let name = file.scenario.name
-      if let other = places[name] {
+      if let other = pathsByName[name] {
         throw CommandError(
           .badInput,
-          "\(file.path): the name '\(name)' is that of \(other) too; expected scenarios with names of their own")
+          "\(file.path): the name '\(name)' is also used by \(other); give each scenario a unique name")
       }
-      places[name] = file.path
+      pathsByName[name] = file.path
       let seeds = seeds ?? file.scenario.sweep?.seeds ?? file.scenario.seed...file.scenario.seed
-      guard seeds.upperBound <= SweepPlan.greatestSeed else {
+      guard seeds.upperBound <= SweepPlan.maxSeed else {
         throw ValidationError(
-          "\(file.path.harmless): seeds of a sweep end at \(SweepPlan.greatestSeed); found \(seeds.upperBound)")
+          "\(file.path.sanitized): seeds of a sweep must not exceed \(SweepPlan.maxSeed); found \(seeds.upperBound)"
+        )
       }
       grid.add(file, points, settings, seeds)
       grid.pointsWithProcesses.append(withProcesses)
@@ -69,14 +74,15 @@ struct SweepGrid {
     return grid
   }
 
-  /// The scenario at a point, as it is sent to workers; nil if there is no such point.
+  /// Returns the canonical scenario YAML of a grid point, or nil if there is no such point.
   func text(scenario: String, settings: String) -> String? {
     points.first {
       sets[$0.set].scenario == scenario && sets[$0.set].points[$0.number].settings == settings
     }?.text
   }
 
-  /// - Parameter texts: the scenarios at the points of the grid, in canonical form; empty if nothing varies.
+  /// Adds a scenario's grid points to the sweep. `texts` holds the canonical YAML of each point, or is empty if the
+  /// scenario varies no settings.
   private mutating func add(
     _ file: ScenarioFile, _ texts: [String], _ settings: [String], _ seeds: ClosedRange<UInt64>
   ) {
@@ -88,12 +94,12 @@ struct SweepGrid {
     let text = ScenarioWriter.yaml(scenario)
     var planned: [PlannedSet.Point] = []
     for (number, (point, pointText)) in zip(grid, texts.isEmpty ? [text] : texts).enumerated() {
-      let words =
+      let arguments =
         ["run", file.path]
         + (settings.filter { !$0.hasPrefix("sweep=") } + point.map(\.text)).flatMap { ["--set", $0] }
       planned.append(
         PlannedSet.Point(
-          settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(words)))
+          settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(arguments)))
       points.append(Point(set: sets.count, number: number, text: pointText, seeds: seeds))
     }
     sets.append(

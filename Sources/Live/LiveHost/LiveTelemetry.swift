@@ -4,7 +4,8 @@ import FaultlineTelemetry
 import FaultlineWorld
 import Synchronization
 
-/// The spans and metrics of a real process. Its memory is bounded: spans that are not collected in time are dropped and counted.
+/// Collects the spans and metrics of a real process. To bound memory use, finished spans are dropped and counted
+/// when the buffer is full.
 package final class LiveTelemetry: Sendable {
   package struct OpenSpan: Sendable {
     fileprivate var span: Span
@@ -16,7 +17,8 @@ package final class LiveTelemetry: Sendable {
   private struct State {
     var metrics: MetricRegistry
     var open: [SpanKey: OpenSpan] = [:]
-    /// The spans that the last step ended. Its messages may still belong to them.
+    /// The contexts of the spans that ended in the program's last step, kept because the messages sent in that step
+    /// may still refer to them.
     var ended: [SpanKey: TraceContext] = [:]
     var finished = Traces()
     var limits = Sampler.Limits()
@@ -30,7 +32,7 @@ package final class LiveTelemetry: Sendable {
     }
   }
 
-  private static let mostSpans = 16_384
+  private static let maxSpans = 16_384
 
   private let state: Mutex<State>
   private let process: Int
@@ -38,12 +40,15 @@ package final class LiveTelemetry: Sendable {
 
   package var hasSpans: Bool { sampler != nil }
 
-  /// The wall clock, counted from the moment that writers of telemetry take for zero.
+  /// The current wall-clock time, measured from 2000-01-01, the epoch that the telemetry writers expect.
   package static var now: Instant { .wall - Nanoseconds(Instant.zero.unixNanoseconds) }
 
-  /// - Parameter sampler: nil to record no spans.
+  /// Creates the telemetry collector for one process.
+  ///
+  /// - Parameter sampler: the span sampler, or nil to disable tracing.
   package init(process: Int, names: [String], sampler: Sampler?) {
-    (self.process, self.sampler) = (process, sampler)
+    self.process = process
+    self.sampler = sampler
     state = Mutex(State(metrics: MetricRegistry(TelemetrySettings(), names: names)))
   }
 
@@ -66,7 +71,7 @@ package final class LiveTelemetry: Sendable {
 
   // MARK: Spans
 
-  /// - Returns: nil if the span is not sampled.
+  /// Starts a request span, or returns nil if the request is not sampled.
   package func beginRequest(_ name: StaticText, under parent: TraceContext?) -> OpenSpan? {
     guard hasSpans else { return nil }
     var span = state.withLock { begin(SpanKey(.request), name, under: parent, isRemote: true, &$0) }
@@ -81,7 +86,7 @@ package final class LiveTelemetry: Sendable {
 
   func context(of key: SpanKey) -> TraceContext? { hasSpans ? state.withLock { $0.context(of: key) } : nil }
 
-  /// Takes what a step has reported.
+  /// Applies the span and metric updates that the program emitted in one step.
   func take(_ effects: ContiguousArray<TelemetryEffect>, _ incoming: TraceContext?) {
     let now = Self.now
     state.withLock { state in
@@ -99,7 +104,7 @@ package final class LiveTelemetry: Sendable {
         case .start(let key, let reference):
           let parent = reference.flatMap(resolve)
           guard state.open[key] == nil, reference == nil || parent != nil else { continue }
-          if state.open.count >= Self.mostSpans {
+          if state.open.count >= Self.maxSpans {
             for span in exchange(&state.open, with: [:]).values { end(span, .unfinished, &state) }
           }
           let span = begin(
@@ -130,11 +135,12 @@ package final class LiveTelemetry: Sendable {
   }
 
   private func end(_ open: OpenSpan, _ status: SpanStatus, _ state: inout State) {
-    guard state.finished.spans.count < Self.mostSpans else {
+    guard state.finished.spans.count < Self.maxSpans else {
       return state.metrics.add(SeriesKey(.spansDropped), 1, of: process)
     }
     var span = open.span
-    (span.end, span.status) = (max(span.start, Self.now), status)
+    span.end = max(span.start, Self.now)
+    span.status = status
     state.finished.spans.append(span)
     for note in open.notes { state.finished.add(note, to: span.context) }
   }

@@ -34,11 +34,12 @@ extension WireWriter {
       tag(11, 0)
       write(nodes)
     case .workDone(let work): tag(12, work.rawValue)
-    case .admin, .resources: preconditionFailure("the program has no such input")
+    case .admin, .resources: preconditionFailure("unsupported input for raft-kv")
     }
   }
 
-  /// Writes the message as a string, since its decoder expects that nothing follows it.
+  /// Writes a message, prefixed with its length. The prefix lets the reader pass exactly the message's bytes to the
+  /// decoder, which rejects trailing bytes.
   package mutating func write(_ message: KVMessage) {
     write(UInt32(message.wireSize))
     message.encode(into: &self)
@@ -53,13 +54,15 @@ extension WireWriter {
     write(UInt64(file.first))
     write(UInt32(file.prefix.count))
     for record in file.prefix { record.encode(into: &self) }
-    write(UInt8(file.hasLost ? 1 : 0))
+    write(UInt8(file.hasDataLoss ? 1 : 0))
   }
 }
 
 extension WireReader {
   mutating func input() throws(WireError) -> Input<RaftKV> {
-    let (start, kind, number) = (position, try byte(), try word64())
+    let start = position
+    let kind = try byte()
+    let number = try word64()
     let peer = Endpoint(NodeID(UInt32(truncatingIfNeeded: number)))
     switch kind {
     case 0, 1:
@@ -79,7 +82,7 @@ extension WireReader {
     case 10: return .admin(AdminCommand.abandon)
     case 11: return .admin(AdminCommand.transferLeadership(to: try nodes()))
     case 12: return .workDone(WorkID(number))
-    default: throw WireError(position: start, expected: "an input")
+    default: throw WireError(position: start, expected: "a recorded input")
     }
   }
 
@@ -104,9 +107,9 @@ extension WireReader {
 }
 
 extension Digest {
-  /// Folds what a step has done.
+  /// Hashes the effects of one step into the digest.
   mutating func fold(_ effects: Effects<RaftKV>) {
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .send(let message, let to, let after, _):
         fold(UInt64(message.kind) | to.word << 8, after?.rawValue ?? 0)

@@ -5,24 +5,28 @@ import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import Foundation
 
-/// The inputs of one incarnation of a real process.
+/// The recorded inputs of a real process, from one start until it exits.
 ///
-/// A file is a sequence of blocks, each a 32-bit length and a `Frame`. A block with a header begins a recording, and blocks
-/// with steps follow. The last block may be incomplete, because the process was killed or still runs.
+/// A file is a sequence of blocks, each a 32-bit length followed by a `Frame`. A recording consists of a header
+/// block followed by step blocks. The last block may be incomplete if the process was killed or is still running.
 package struct InputRecording: Sendable {
   package struct Header: Codable, Sendable {
     package let version: String
     package let cluster: String
     package let nodes: [String]
-    /// The index of the process. Clients follow the nodes.
+    /// The index of the recorded process in the cluster. Clients are numbered after the nodes.
     package let process: Int
-    /// The seed of its random choices.
+    /// The process's random seed.
     package let seed: UInt64
-    /// A node's `raft` section as YAML; nil for a client.
+    /// The `raft` section of the node's configuration as YAML, or nil if the process is a client.
     let raft: String?
 
     package init(version: String, cluster: String, nodes: [String], process: Int, seed: UInt64, _ program: RaftKV) {
-      (self.version, self.cluster, self.nodes, self.process, self.seed) = (version, cluster, nodes, process, seed)
+      self.version = version
+      self.cluster = cluster
+      self.nodes = nodes
+      self.process = process
+      self.seed = seed
       raft = program.section.map(RaftSettings.keys(nodes).format.write)
     }
   }
@@ -31,11 +35,11 @@ package struct InputRecording: Sendable {
     let input: Input<RaftKV>
     let monotonic: Instant
     let wall: Instant
-    /// The digest of all effects so far, including those of this step.
+    /// The digest of all effects that the program produced up to and including this step.
     package let digest: UInt64
   }
 
-  /// Makes the blocks of a recording.
+  /// Serializes steps into recording blocks.
   package struct Encoder: Sendable {
     private var steps = WireWriter()
     private var effects = Digest()
@@ -49,11 +53,11 @@ package struct InputRecording: Sendable {
       effects.fold(done)
       steps.write(input)
       steps.write(UInt64(bitPattern: context.monotonic.nanoseconds))
-      steps.write(UInt64(bitPattern: context.shownWall.nanoseconds))
+      steps.write(UInt64(bitPattern: context.wallReading.nanoseconds))
       steps.write(digest)
     }
 
-    /// The bytes to append to the file for the steps since the last call.
+    /// Returns the encoded blocks for the steps added since the last call.
     package mutating func takeBlocks() throws -> [UInt8] {
       var blocks = WireWriter()
       if let header = header.take() {
@@ -69,19 +73,22 @@ package struct InputRecording: Sendable {
 
   package let header: Header
   package private(set) var steps: [Step] = []
-  /// The size of an incomplete last block.
+  /// The size in bytes of the incomplete last block, if any.
   private(set) var unreadBytes = 0
 
-  /// The part of a file that consists of whole blocks. Another file can be appended to it.
-  package static func wholeBlocks(of bytes: [UInt8]) -> ArraySlice<UInt8> {
-    var (reader, end) = (WireReader(bytes), 0)
+  /// Returns the prefix of a file that consists of complete blocks, so that files can be concatenated.
+  package static func completeBlocks(of bytes: [UInt8]) -> ArraySlice<UInt8> {
+    var reader = WireReader(bytes)
+    var end = 0
     while (try? reader.string()) != nil { end = reader.position }
     return bytes[..<end]
   }
 
-  /// Reads all recordings of a file that have at least one step.
+  /// Parses all recordings in a file, skipping recordings that contain no steps.
   package static func read(_ bytes: [UInt8], file: String) throws(ScenarioError) -> [InputRecording] {
-    var (recordings, blocks, position) = ([InputRecording](), WireReader(bytes), 0)
+    var recordings = [InputRecording]()
+    var blocks = WireReader(bytes)
+    var position = 0
     do {
       while let block = try? blocks.string() {
         if recordings.isEmpty || block.starts(with: "FLIH".utf8) {
@@ -92,14 +99,16 @@ package struct InputRecording: Sendable {
         }
         position = blocks.position
       }
-      // A damaged length must not pass for an incomplete end. The frame after it has the length too.
+      // Use the frame's own length field to tell a corrupt block length from a truncated file.
       let rest = Array(bytes[position...].dropFirst(4))
-      if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize { throw Frame.Fault.header }
+      if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize {
+        throw Frame.FormatError.header
+      }
       if !recordings.isEmpty { recordings[recordings.count - 1].unreadBytes = bytes.count - position }
     } catch {
       throw ScenarioError(
-        at: Place(file: file),
-        "the block at byte \(position) is damaged (\(error)); expected the recording of a live node")
+        at: FileLocation(file: file),
+        "the block at byte \(position) is corrupt (\(error)); expected the recording of a live node")
     }
     return recordings.filter { !$0.steps.isEmpty }
   }

@@ -1,17 +1,18 @@
 import FaultlineControlLoop
 import FaultlinePrimitives
 
-/// A message between the parts of an `Arrangement` that run on different nodes.
+/// A message between control loop components that run on different nodes (see `Arrangement`).
 public enum LoopMessage: Hashable, Sendable {
-  /// A loop's question to the node that chooses its remedies, and the answer.
+  /// `question` carries a control loop's request for advice, and `answer` carries the advisor's response.
   case question(Question)
   case answer(Advice, incident: Incident.ID, question: UInt8)
-  /// An agent's message to its supervisor, and the supervisor's to the agent.
+  /// `status` carries an agent's report to its supervisor, and `directive` carries the supervisor's instructions.
   case status(NodeStatus)
   case directive(Directive)
 }
 
-/// The wire format: the first byte is the kind of advice, or 3 for a question, 5 for a status and 6 for a directive.
+/// The wire format. The first byte is a tag: 3 for an advisor request, 5 for a status report, and 6 for a
+/// directive. Tags 0, 1, 2 and 4 denote advisor responses.
 extension LoopMessage {
   var bytes: [UInt8] {
     var writer = WireWriter()
@@ -52,9 +53,11 @@ extension LoopMessage {
     let kind = try reader.byte()
     if kind == 5 { return .status(try reader.status()) }
     if kind == 6 { return .directive(try reader.directive()) }
-    let (incident, number) = (Incident.ID(try reader.word32()), try reader.byte())
+    let incident = Incident.ID(try reader.word32())
+    let number = try reader.byte()
     guard kind == 3 else {
-      let (time, value) = (try reader.time(), try reader.word32())
+      let time = try reader.time()
+      let value = try reader.word32()
       let advice: Advice? =
         switch kind {
         case 0: UInt8(exactly: value).flatMap(Remedy.init).map(Advice.act)
@@ -63,14 +66,15 @@ extension LoopMessage {
         case 4: .escalate
         default: nil
         }
-      guard let advice else { throw WireError(position: position, expected: "a question or an advice") }
+      guard let advice else { throw WireError(position: position, expected: "an advisor request or response") }
       return .answer(advice, incident: incident, question: number)
     }
-    let (cause, subject): (Cause, NodeID) = (try reader.value(expected: "a cause"), NodeID(try reader.word32()))
+    let cause: Cause = try reader.value(expected: "a cause")
+    let subject = NodeID(try reader.word32())
     let numbers = try reader.string()
     let remedies = numbers.compactMap(Remedy.init)
     guard !remedies.isEmpty, remedies.count == numbers.count else {
-      throw WireError(position: position, expected: "a question with remedies")
+      throw WireError(position: position, expected: "an advisor request with valid remediations")
     }
     var question = Question(
       asker: source, incident: incident, number: number, cause: cause, subject: subject, remedies: remedies)
@@ -157,7 +161,7 @@ extension WireWriter {
 }
 
 extension NodeStatus {
-  /// The remedies of `LoopContext.possible`.
+  /// The remediations that `LoopContext.possible` can contain, in wire order.
   fileprivate static let possible: [Remedy] = [.scaleUp, .clearCache]
 }
 
@@ -170,7 +174,7 @@ extension WireReader {
     return list
   }
 
-  /// At most 2⁶⁰ ns, so that sums of times do not overflow.
+  /// Reads a duration, capped at 2⁶⁰ ns so that sums do not overflow.
   fileprivate mutating func time() throws(WireError) -> Nanoseconds {
     Nanoseconds(Int64(min(try word64(), 1 << 60)))
   }
@@ -190,10 +194,11 @@ extension WireReader {
   }
 
   private mutating func action() throws(WireError) -> Directive.Action {
-    let (ticket, attempt) = (Ticket(try word32()), try byte())
-    let remedy: Remedy = try value(expected: "a remedy of a mesh")
+    let ticket = Ticket(try word32())
+    let attempt = try byte()
+    let remedy: Remedy = try value(expected: "a mesh remediation")
     guard RemedySet.all.contains(remedy) else {
-      throw WireError(position: position - 1, expected: "a remedy of a mesh")
+      throw WireError(position: position - 1, expected: "a mesh remediation")
     }
     var action = Directive.Action(
       ticket, attempt: attempt, remedy, NodeID(try word32()), against: try value(expected: "a cause"))
@@ -203,13 +208,16 @@ extension WireReader {
 
   fileprivate mutating func status() throws(WireError) -> NodeStatus {
     var status = NodeStatus()
-    (status.stamp, status.session, status.version) = (try stamp(), try stamp(), try word64())
+    status.stamp = try stamp()
+    status.session = try stamp()
+    status.version = try word64()
     status.samples = try list { reader throws(WireError) in
       NodeStatus.Value(try reader.series(), Int64(clamping: try reader.word64()))
     }
     status.forgotten = try list { reader throws(WireError) in try reader.series() }
     status.failing = try list { reader throws(WireError) in try reader.series() }
-    (status.context.isDecider, status.context.isOutOfService) = (try flag(), try flag())
+    status.context.isDecider = try flag()
+    status.context.isOutOfService = try flag()
     status.context.outOfService = try list { reader throws(WireError) in NodeID(try reader.word32()) }
     for remedy in NodeStatus.possible where try flag() { status.context.possible.insert(RemedySet(remedy)) }
     if try flag() { status.situation = try situation() }
@@ -220,10 +228,13 @@ extension WireReader {
   }
 
   fileprivate mutating func directive() throws(WireError) -> Directive {
-    let (stamp, session, interval) = (try stamp(), try stamp(), try time())
+    let stamp = try self.stamp()
+    let session = try self.stamp()
+    let interval = try time()
     guard interval > .zero else { throw WireError(position: position - 8, expected: "a positive interval") }
     var directive = Directive(interval: interval)
-    (directive.stamp, directive.session) = (stamp, session)
+    directive.stamp = stamp
+    directive.session = session
     directive.actions = try list { reader throws(WireError) in try reader.action() }
     return directive
   }

@@ -4,19 +4,19 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What a node remembers for its spans and metrics. It does not influence what the node does.
+/// A node's telemetry state for spans and metrics. Does not affect the node's behavior.
 struct MeshTrace: Sendable {
   var isOn = false
-  /// When the next cycle is due.
+  /// The time at which the next control loop cycle is due.
   var cycleDue = Instant.zero
   fileprivate var cycles: UInt64 = 0
   fileprivate var isInCycle = false
-  /// When the actions in progress began.
+  /// The start time of each running remediation action, keyed by its span.
   fileprivate var actions: [SpanKey: Instant] = [:]
   fileprivate var recovered: Set<SpanKey> = []
 }
 
-/// A node's spans and metrics; `SpanType` and `Metric` describe them.
+/// Emits a mesh node's trace spans and metrics. See `SpanType` and `Metric` for their definitions.
 extension Mesh {
   public func measure(_ gauges: inout Gauges, at now: Instant) {
     let nodes = settings.value.topology.nodes
@@ -40,8 +40,9 @@ extension Mesh {
   private var cycleSpan: SpanKey { SpanKey(.cycle, trace.cycles, id.rawValue) }
   private func span(_ phase: SpanType) -> SpanKey { SpanKey(phase, trace.cycles) }
 
-  /// A regular cycle begins with its timer, and ends when its readings have arrived. The loop also runs if an action
-  /// ends or the members change, which is a cycle if the loop reports something.
+  /// Emits the control loop spans for this step. A regular cycle starts when its timer fires and ends when its
+  /// readings arrive. The loop also runs when an action ends or the membership changes, but these extra cycles are
+  /// traced only if they produce a report.
   mutating func traceLoop(after input: Input<Mesh>, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch input {
     case .started: break
@@ -72,7 +73,9 @@ extension Mesh {
       effects.report(.start(span(phase), parent: .key(cycleSpan)))
       effects.report(.annotate(span(phase), "mape_k.phase", .text(name)))
     }
-    var (anomalies, strategies, hasLearned) = (0, 0, false)
+    var anomalies = 0
+    var strategies = 0
+    var hasLearned = false
     for (report, node) in healing.reports {
       traceIncident(report, of: node, at: now, &effects)
       switch report {
@@ -97,7 +100,8 @@ extension Mesh {
     effects.report(.annotate(span(.knowledge), "mape_k.knowledge_updated", .flag(hasLearned)))
     for (phase, _) in Self.phases { effects.report(.end(span(phase), .ok)) }
     effects.report(.end(cycleSpan, .ok))
-    (trace.cycles, trace.isInCycle) = (trace.cycles + 1, false)
+    trace.cycles = trace.cycles + 1
+    trace.isInCycle = false
   }
 
   private mutating func traceIncident(
@@ -144,7 +148,7 @@ extension Mesh {
     }
   }
 
-  /// An incident that is first contained and later closed counts once.
+  /// Records an incident's time to recovery. An incident that is first contained and later closed counts once.
   private mutating func traceRecovery(
     from incident: SpanKey, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
   ) {
@@ -174,7 +178,7 @@ extension Remedy {
     case .clearCache: (.clearCache, "clear_cache")
     case .degrade: (.degrade, "degrade")
     case .reweight: (.reweight, "reweight")
-    case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
+    case .renew, .reattest, .revoke: preconditionFailure("a mesh does not support identity remediations")
     }
   }
 }
@@ -194,7 +198,7 @@ extension Series {
     case .nameService: "mape_k.name_service_failures_ppm"
     case .disk: "mape_k.disk_failures_ppm"
     case .demand: "mape_k.demand"
-    case .validity, .attestation, .trust: preconditionFailure("a mesh has no such metric")
+    case .validity, .attestation, .trust: preconditionFailure("a mesh does not support identity metrics")
     }
   }
 }

@@ -4,7 +4,7 @@ import FaultlineRouting
 import FaultlineSystem
 import FaultlineWorld
 
-/// A shape that is described by one number, and by a seed if it is random.
+/// A topology shape with one integer parameter, plus a seed if the shape is random.
 private struct NumberedShape: Sendable {
   let kind: String
   let section: Section<(value: Int, seed: UInt64)>
@@ -15,25 +15,27 @@ private struct NumberedShape: Sendable {
     isRandom: Bool = false,
     shape: @escaping @Sendable (Int, UInt64) -> Shape
   ) {
-    (self.kind, self.shape) = (kind, shape)
+    self.kind = kind
+    self.shape = shape
     section = Section(explanation, (0, 1)) {
       Key(key, \.value, .integer(range), meaning).required
       if isRandom {
-        Key("seed", \.seed, .integer(0...UInt64.max), "The seed of the shape, which is not that of the run.")
+        Key("seed", \.seed, .integer(0...UInt64.max), "The topology seed, which is independent of the run's seed.")
       }
     }
   }
 }
 
 extension Edge {
-  /// The highest cost of a planned link. Healing raises costs 32 times, and the result has to fit.
-  private static let highestPlannedCost = Double(Topology.highestCost / 32)
+  /// The maximum scaled link cost. Healing multiplies costs by 32, and the result must not exceed
+  /// `Topology.maxCost`.
+  private static let maxPlannedCost = Double(Topology.maxCost / 32)
 
-  /// Links with costs in proportion to their weights, of which one is positive.
+  /// Returns edges whose costs are proportional to the given weights. At least one weight must be positive.
   static func scaled(_ links: [(NodeID, NodeID, Double)]) -> [Edge] {
     let highest = links.map(\.2).max() ?? 1
-    let fits = highest <= highestPlannedCost && links.allSatisfy { $0.2 == $0.2.rounded() }
-    let scale = fits ? 1 : highestPlannedCost / highest
+    let fits = highest <= maxPlannedCost && links.allSatisfy { $0.2 == $0.2.rounded() }
+    let scale = fits ? 1 : maxPlannedCost / highest
     return links.map { Edge($0.0, $0.1, cost: max(1, UInt32(($0.2 * scale).rounded()))) }
   }
 }
@@ -47,12 +49,13 @@ extension Format<(shape: Shape, file: DataFile?)> {
         let data = try DataText(FieldReader(field.value, name: field.name, keys: DataFile.keys))
         return (.listed(try edges(of: Graph(data), nodes, field)), data.file)
       },
-      write: { $0.file.map { Spelling.map($0.written) } ?? shape.write($0.shape) },
-      schema: ["anyOf": [shape.schema, DataFile.schema("A file with GraphML, or with a list of edges.")]])
+      write: { $0.file.map { CanonicalYAML.map($0.written) } ?? shape.write($0.shape) },
+      schema: ["anyOf": [shape.schema, DataFile.schema("A GraphML or edge list file.")]])
   }
 
-  /// The file may use the names of the nodes. Other names stand for the nodes in ascending order if they are numbers, and
-  /// otherwise in the order of the file.
+  /// Converts a parsed graph file to topology edges. If the file does not use the scenario's node names, its nodes
+  /// are assigned to the scenario's nodes by position. Numeric names are sorted first; other names keep their file
+  /// order.
   private static func edges(of graph: Graph, _ nodes: [String], _ field: Field) throws(ScenarioError) -> [Edge] {
     let byName = Dictionary(uniqueKeysWithValues: zip(nodes, nodes.indices))
     var numbers = graph.nodes.compactMap { byName[$0] }
@@ -63,8 +66,8 @@ extension Format<(shape: Shape, file: DataFile?)> {
       let numerals = graph.nodes.compactMap { Int($0) }
       let ranks = numerals.count == nodes.count ? numerals : Array(nodes.indices)
       numbers = Array(nodes.indices)
-      for (number, place) in nodes.indices.sorted(by: { ranks[$0] < ranks[$1] }).enumerated() {
-        numbers[place] = number
+      for (number, index) in nodes.indices.sorted(by: { ranks[$0] < ranks[$1] }).enumerated() {
+        numbers[index] = number
       }
     }
     let ids = numbers.map { NodeID(UInt32($0)) }
@@ -76,23 +79,25 @@ extension Format<Shape> {
   fileprivate static func topology(_ nodes: [String]) -> Format {
     let shapes = [
       NumberedShape(
-        "grid", "Rows of nodes that are linked to their neighbors.", "columns", 1...max(1, nodes.count),
-        "The number of nodes in a row."
+        "grid", "A grid topology, in which adjacent nodes are linked.", "columns", 1...max(1, nodes.count),
+        "The number of nodes in each row of the grid."
       ) { columns, _ in .grid(columns: columns) },
       NumberedShape(
-        "random", "The nodes are random points on a square. The closest pairs are linked.", "degree", 0...256,
-        "The average number of neighbors of a node.", isRandom: true
+        "random", "A random geometric topology, which links the closest pairs of randomly placed nodes.", "degree",
+        0...256,
+        "The average number of neighbors per node.", isRandom: true
       ) { .randomGeometric(meanDegree: $0, seed: $1) },
       NumberedShape(
-        "tree", "Each node is linked to its parent.", "children", 1...10_000, "The number of children of a node."
+        "tree", "A tree topology, in which each node is linked to its parent.", "children", 1...10_000,
+        "The number of children per node in the tree."
       ) { children, _ in .tree(children: children) },
       NumberedShape(
-        "small_world", "A ring with random shortcuts.", "shortcuts", 0...100,
-        "The number of shortcuts that begin at each node.", isRandom: true
+        "small_world", "A small-world topology: a ring with random shortcut links.", "shortcuts", 0...100,
+        "The number of random shortcut links added per node.", isRandom: true
       ) { .smallWorld(shortcuts: $0, seed: $1) },
       NumberedShape(
-        "scale_free", "Each node prefers to be linked to nodes that have many links.", "links", 1...100,
-        "The number of earlier nodes that each node is linked to.", isRandom: true
+        "scale_free", "A scale-free topology, built by preferential attachment.", "links", 1...100,
+        "The number of links from each newly added node to existing nodes.", isRandom: true
       ) { .scaleFree(links: $0, seed: $1) },
     ]
     let pairs = "a list of pairs of nodes, such as [[n1, n2], [n2, n3]]"
@@ -133,10 +138,10 @@ extension Format<Shape> {
         case .scaleFree(let links, let seed): "{scale_free: {links: \(links), seed: \(seed)}}"
         case .listed(let edges):
           "{links: "
-            + Spelling.list(
+            + CanonicalYAML.list(
               edges.map { edge in
-                let ends = [edge.first, edge.second].map { Spelling.word(nodes[$0.index]) }
-                return Spelling.list(ends + (edge.cost == 1 ? [] : ["\(edge.cost)"]))
+                let ends = [edge.first, edge.second].map { CanonicalYAML.word(nodes[$0.index]) }
+                return CanonicalYAML.list(ends + (edge.cost == 1 ? [] : ["\(edge.cost)"]))
               }) + "}"
         }
       },
@@ -144,7 +149,8 @@ extension Format<Shape> {
         "anyOf": [
           ["enum": ["full", "ring"]],
           ScenarioSchema.map(
-            "One of these shapes.", shapes.map { ($0.kind, $0.section.schema) } + [("links", list)]),
+            "The topology shape. Exactly one key must be set.",
+            shapes.map { ($0.kind, $0.section.schema) } + [("links", list)]),
         ]
       ])
   }
@@ -154,20 +160,21 @@ extension Format<Shape> {
     var edges: [Edge] = []
     var seen: Set<Set<NodeID>> = []
     for pair in pairs {
-      var (named, cost) = (pair.value, UInt64(1))
+      var named = pair.value
+      var cost = UInt64(1)
       if case .list(let parts) = named.content, parts.count == 3,
         case .text(let last, plain: true) = parts[2].content,
         last.first?.isNumber == true
       {
         named.content = .list(parts.dropLast())
-        cost = try pair.element(parts[2]).integer(in: 1...UInt64(Topology.highestCost))
+        cost = try pair.element(parts[2]).integer(in: 1...UInt64(Topology.maxCost))
       }
       let ends = try hosts.hosts(pair.element(named), nodesOnly: true)
       guard ends.count == 2 else { throw pair.mismatch(expected: "two nodes that are linked") }
       guard seen.insert(Set(ends)).inserted else {
         throw pair.error(
           "\(quoted(nodes[ends[0].index])) and \(quoted(nodes[ends[1].index])) are linked twice; "
-            + "expected it once")
+            + "expected each link only once")
       }
       edges.append(Edge(ends[0], ends[1], cost: UInt32(cost)))
     }

@@ -3,11 +3,12 @@ import FaultlinePrimitives
 import FaultlineSystem
 import FaultlineWorld
 
-/// A factor by which the rate of requests varies over time. The factors of several shapes are multiplied.
+/// A time-varying multiplier for the request rate. The factors of several shapes are multiplied.
 package struct TrafficShape: Hashable, Sendable {
   enum Kind: String, CaseIterable, Sendable { case daily, ramp, burst, random, trace }
 
-  /// A line of a trace: from this many seconds after its first line on, requests have this rate.
+  /// A row of a traffic trace. The request rate changes to `rate` at time `second`, which is measured in seconds
+  /// since the first row.
   struct Row: Hashable, Sendable {
     let second: Double
     let rate: Double
@@ -15,28 +16,28 @@ package struct TrafficShape: Hashable, Sendable {
 
   let kind: Kind
   var start = Nanoseconds.zero
-  /// The length of a cycle, a ramp, a burst, or a random level.
+  /// The duration of a ramp or burst, or the period of a `daily` or `random` shape.
   var length = Nanoseconds.seconds(1)
-  /// In thousandths. `high` is the factor of a ramp or a burst.
+  /// The minimum and maximum request rate multipliers, in thousandths. A ramp or burst uses only `high`.
   var low: UInt64 = 500, high: UInt64 = 1_000
-  /// In thousandths: the seconds of a trace that pass in one second of the run.
+  /// The playback speed of a trace, in thousandths of a trace second per simulated second.
   var speed: UInt64 = 1_000
   var file: DataFile?
   var rows: [Row] = []
-  /// The highest rate of a trace, in requests per second.
+  /// The peak rate in the recorded traffic trace, in requests per second.
   var peak = 0.0
 
   var highestFactor: Double { Double(max(low, high, 1_000)) / 1e3 }
 
-  /// Smooth shapes are approximated by this many steps in their `length`.
+  /// The number of constant-rate steps into which `length` is divided to approximate a smooth traffic curve.
   private static let smoothSteps: Int64 = 64
-  /// The most steps of one shape in a run.
-  private static let mostSteps: Int64 = 100_000
+  /// The maximum number of rate changes that one traffic shape produces in a run.
+  private static let maxSteps: Int64 = 100_000
 
-  /// The times at which the factor changes.
+  /// Returns the times at which the request rate multiplier changes.
   fileprivate func changes(within duration: Nanoseconds) -> [Nanoseconds] {
     func every(_ step: Nanoseconds, from first: Nanoseconds = .zero, until last: Nanoseconds) -> [Nanoseconds] {
-      let step = max(step, (last - first) / Self.mostSteps, Nanoseconds(1))
+      let step = max(step, (last - first) / Self.maxSteps, Nanoseconds(1))
       return stride(from: first.count, to: last.count, by: Int(step.count)).map(Nanoseconds.init) + [last]
     }
     switch kind {
@@ -52,9 +53,13 @@ package struct TrafficShape: Hashable, Sendable {
     Nanoseconds(Int64(min(row.second * 1e12 / Double(speed), Double(Distribution.longest.count))))
   }
 
-  /// - Parameter number: the shape's place in the list, so that two random ones differ.
+  /// Returns the rate multiplier at `time`.
+  ///
+  /// - Parameter number: this shape's index among the traffic shapes. It is mixed into random choices, so that
+  ///   shapes vary independently of each other.
   fileprivate func factor(at time: Nanoseconds, number: Int, _ choices: Choices) -> Double {
-    let (low, high) = (Double(low) / 1e3, Double(high) / 1e3)
+    let low = Double(low) / 1e3
+    let high = Double(high) / 1e3
     switch kind {
     case .daily:
       let phase = Double(time.count % length.count) / Double(length.count)
@@ -65,14 +70,14 @@ package struct TrafficShape: Hashable, Sendable {
     case .burst: return (start..<start + length).contains(time) ? high : 1
     case .random:
       let word = choices.word(.meshTraffic, Entities(UInt64(number)), UInt64(time.count / length.count))
-      return low + (high - low) * Elementary.unit(word)
+      return low + (high - low) * PortableMath.unit(word)
     case .trace: return rows[rows.indices.partitioningIndex { self.time(of: rows[$0]) > time } - 1].rate / peak
     }
   }
 }
 
 extension [TrafficShape] {
-  /// nil if there are no shapes.
+  /// Multiplies the factors of all traffic shapes into one request rate curve. Returns nil if there are no shapes.
   func curve(within duration: Nanoseconds, seed: UInt64) -> RateCurve? {
     guard !isEmpty else { return nil }
     let choices = Choices(seed: seed)
@@ -91,16 +96,20 @@ extension TrafficShape {
   private static let speed = Format<UInt64>.thousandths(1, 1_000_000_000, "a number from 0.001 to 1000000")
 
   private static func keys(_ kind: Kind) -> Section<TrafficShape> {
-    Section("A factor of the rate of requests.", TrafficShape(kind: kind)) {
+    Section("A multiplier for the request rate.", TrafficShape(kind: kind)) {
       if kind == .ramp || kind == .burst {
-        Key("at", \.start, .duration, "When it begins.").required
-        Key("for", \.length, .positiveDuration, "How long it lasts.").required
-        Key("factor", \.high, factor, "The factor during a burst, or from the end of a ramp on.").required
+        Key("at", \.start, .duration, "The start time of the ramp or burst.").required
+        Key("for", \.length, .positiveDuration, "The duration of the ramp or burst.").required
+        Key("factor", \.high, factor, "The request rate multiplier during a burst or at the end of a ramp.")
+          .required
       }
       if kind == .daily || kind == .random {
-        Key("every", \.length, .positiveDuration, "The length of a day, or of one random level.").required
-        Key("low", \.low, factor, "The lowest factor.")
-        Key("high", \.high, factor, "The highest factor.")
+        Key(
+          "every", \.length, .positiveDuration,
+          "The period of the traffic shape. `daily` repeats after this time, and `random` draws a new rate."
+        ).required
+        Key("low", \.low, factor, "The minimum request rate multiplier.")
+        Key("high", \.high, factor, "The maximum request rate multiplier.")
       }
     }
   }
@@ -123,7 +132,7 @@ extension TrafficShape {
       let second = time - (origin ?? time)
       guard rows.last.map({ $0.second < second }) ?? true else {
         throw data.error(
-          line: line.line, "found the time \(line.cells[0]); expected a later one than in the line before")
+          line: line.line, "found the time \(line.cells[0]); expected a time later than the previous line's")
       }
       origin = origin ?? time
       rows.append(Row(second: second, rate: rate))
@@ -134,7 +143,7 @@ extension TrafficShape {
 
   private var written: String {
     let pairs = file.map { $0.written + [("speed", Self.speed.write(speed))] } ?? Self.keys(kind).write(self)
-    return Spelling.map([(kind.rawValue, Spelling.map(pairs))])
+    return CanonicalYAML.map([(kind.rawValue, CanonicalYAML.map(pairs))])
   }
 
   static let list = Format<[TrafficShape]>(
@@ -147,11 +156,14 @@ extension TrafficShape {
         return try keys(kind).read(inner)
       }
     },
-    write: { Spelling.list($0.map(\.written)) }, schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
+    write: { CanonicalYAML.list($0.map(\.written)) },
+    schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
 
   private static var schema: SchemaValue {
-    let trace = DataFile.schema("A CSV file with seconds and rates.", [("speed", speed.schema)])
+    let trace = DataFile.schema(
+      "A traffic trace to replay: a CSV file whose rows contain a time in seconds and a request rate.",
+      [("speed", speed.schema)])
     return ScenarioSchema.map(
-      "One shape.", Kind.allCases.map { ($0.rawValue, $0 == .trace ? trace : keys($0).schema) })
+      "A traffic shape.", Kind.allCases.map { ($0.rawValue, $0 == .trace ? trace : keys($0).schema) })
   }
 }

@@ -2,28 +2,28 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// A command that the leader appends to the log: a request for a session, or a request within one. Each server reads it
-/// once, in place from the entry's bytes, without copying them.
+/// A log command that either opens a session or carries a client operation. Servers parse it in place, without
+/// copying the entry's bytes.
 package enum KVCommand {
-  /// A range of bytes in the command of an entry.
+  /// A byte range within a log entry's encoded command.
   package typealias Span = Range<Int>
 
-  case openSession(client: UInt64, wish: RequestID)
+  case openSession(client: UInt64, requestID: RequestID)
   case operation(KVCommandHead, KVCommandBody)
 
-  /// 17 bytes. It is never empty, because an empty command is a no-op.
-  package static func bytes(openingFor client: Endpoint, wish: RequestID) -> [UInt8] {
+  /// Encodes an open-session command in 17 bytes. The encoding is never empty, because an empty command is a no-op.
+  package static func bytes(openingFor client: Endpoint, requestID: RequestID) -> [UInt8] {
     var writer = WireWriter(capacity: 17)
     writer.write(UInt8(0))
     writer.write(client.word)
-    writer.write(wish.rawValue)
+    writer.write(requestID.rawValue)
     return writer.bytes
   }
 
-  /// The number of bytes before the operation in the command of a request.
+  /// The size in bytes of the header that precedes the operation in an encoded request.
   static let headSize = 25
 
-  /// The head, followed by the operation.
+  /// Encodes a request as a command: the header followed by the operation.
   package static func bytes(of request: KVRequest) -> [UInt8] {
     var writer = WireWriter(capacity: headSize + request.operation.wireSize)
     writer.write(UInt8(1))
@@ -34,13 +34,13 @@ package enum KVCommand {
     return writer.bytes
   }
 
-  /// Nil for a no-op, and for an entry that was corrupted in transit.
+  /// Parses a command. Returns nil for a no-op or an entry that was corrupted in transit.
   init?(_ bytes: UnsafeRawBufferPointer) {
     var reader = SpanReader(bytes)
     switch reader.byte() {
     case 0:
-      guard let client = reader.word(), let wish = reader.word(), reader.isAtEnd else { return nil }
-      self = .openSession(client: client, wish: RequestID(wish))
+      guard let client = reader.word(), let requestID = reader.word(), reader.isAtEnd else { return nil }
+      self = .openSession(client: client, requestID: RequestID(requestID))
     case 1:
       guard let session = reader.word(), let request = reader.word(), let oldest = reader.word(),
         let body = KVCommandBody(&reader), reader.isAtEnd
@@ -57,7 +57,7 @@ package struct KVCommandHead {
   let oldestOpen: UInt64
 }
 
-/// An operation, as byte ranges of the entry's command.
+/// A parsed operation whose key and values are byte ranges within the log entry.
 package struct KVCommandBody {
   let kind: KVOperation.Kind
   let key: KVCommand.Span

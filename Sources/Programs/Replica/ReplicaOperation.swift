@@ -4,22 +4,23 @@ import FaultlineTelemetry
 
 /// An operation on the shared objects of a replica.
 public enum ReplicaOperation: RecordedOperation, Hashable {
-  /// Adds to the counter that can only grow.
+  /// Increments the grow-only counter.
   case increment(UInt64)
-  /// Adds to the counter that can also decrease.
+  /// Adds a positive or negative amount to the PN-counter.
   case adjust(Int64)
   case add(UInt64), remove(UInt64)
-  /// Writes the register.
+  /// Writes a value to the last-writer-wins register.
   case write(UInt64)
-  /// Writes or deletes a key of the map.
+  /// Writes or deletes a key in the last-writer-wins map.
   case put(UInt64, UInt64), delete(UInt64)
-  /// Adds an element to one of the further sets, or removes it.
+  /// Adds an element to, or removes it from, the given `SharedSet`.
   case include(UInt64, in: SharedSet), exclude(UInt64, from: SharedSet)
-  /// Removes a key of the map of sets.
+  /// Removes a key and its nested set from the observed-remove map.
   case drop(UInt64)
   /// Writes the multi-value register.
   case assign(UInt64)
-  /// Inserts the character with this number into the text, or erases one. The place counts modulo the number of possible ones.
+  /// Inserts a character, identified by a number, into the text, or erases a character. The position `at` is taken
+  /// modulo the number of valid positions.
   case insert(UInt64, at: UInt64), erase(at: UInt64)
   case read
 
@@ -53,17 +54,17 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .delete(let key), .drop(let key): [("key", .integer(Int64(clamping: key)))]
     case .include(let element, let set), .exclude(let element, let set):
       [("element", .integer(Int64(clamping: element))), ("set", .text(set.slot(element).container))]
-    case .insert(let number, let place):
+    case .insert(let number, let position):
       [
         ("character", .text(String(Unicode.Scalar(character: number)))),
-        ("place", .integer(Int64(clamping: place))),
+        ("place", .integer(Int64(clamping: position))),
       ]
-    case .erase(let place): [("place", .integer(Int64(clamping: place)))]
+    case .erase(let position): [("place", .integer(Int64(clamping: position)))]
     case .read: []
     }
   }
 
-  private var words: (kind: UInt64, first: UInt64, second: UInt64) {
+  private var digestFields: (kind: UInt64, first: UInt64, second: UInt64) {
     switch self {
     case .increment(let amount): (0, amount, 0)
     case .adjust(let amount): (1, UInt64(bitPattern: amount), 0)
@@ -77,26 +78,27 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .exclude(let element, let set): (9 | set.slot(0).object.number << 8, element, set.slot(0).key)
     case .drop(let key): (10, key, 0)
     case .assign(let value): (11, value, 0)
-    case .insert(let number, let place): (12, number, place)
-    case .erase(let place): (13, place, 0)
+    case .insert(let number, let position): (12, number, position)
+    case .erase(let position): (13, position, 0)
     }
   }
 
   public func fold(into digest: inout Digest) {
-    digest.fold(words.kind)
-    digest.fold(words.first, words.second)
+    digest.fold(digestFields.kind)
+    digest.fold(digestFields.first, digestFields.second)
   }
 }
 
-/// A set other than the add-wins set.
+/// Identifies the set that an `include` or `exclude` operation modifies. The add-wins set uses `add` and `remove`
+/// instead.
 public enum SharedSet: Hashable, Sendable {
   case growOnly, twoPhase, removeWins
-  /// The remove-wins set under this key of the map of sets.
+  /// The remove-wins set stored under the given key in the observed-remove map.
   case nested(UInt64)
 }
 
 extension Unicode.Scalar {
-  /// A different character for each number below 20,000.
+  /// Maps each number below 20,000 to a distinct character.
   init(character number: UInt64) { self = Unicode.Scalar(0x4E00 + UInt32(number % 20_000))! }
 }
 
@@ -126,7 +128,8 @@ public enum ReplicaOutcome: RecordedOutcome, Hashable {
   }
 }
 
-/// What a read returns. The checker compares all objects at each change, so a read need not cover them all.
+/// The result of reading a replica. It includes only some of the shared objects, which is sufficient because the
+/// checker verifies all of them after every change.
 public struct ReplicaReading: Hashable, Sendable {
   public let counter: UInt64
   public let balance: Int64
@@ -143,16 +146,16 @@ public struct ReplicaReading: Hashable, Sendable {
   }
 }
 
-/// A workload in which all operations are equally frequent, except reads, which are twice as frequent. It uses few
-/// elements and keys, so that replicas change the same ones concurrently.
+/// A workload that issues reads twice as often as each other kind of operation. It uses only a few elements and
+/// keys, so that replicas often make conflicting changes.
 public struct ReplicaSource: RequestSource {
   public typealias Request = ReplicaOperation
   public typealias Response = ReplicaOutcome
 
-  /// The number of different elements of the set, and of keys of the map.
+  /// The number of distinct set elements and map keys that the workload uses.
   static let names: UInt64 = 12
 
-  /// The kinds of operations that the chosen objects have, and nil for a read.
+  /// The operation kinds to draw from for the selected objects. A nil entry denotes a read.
   private let kinds: [(object: SharedObject, variant: Int)?]
 
   package init(objects: [SharedObject] = SharedObject.standard) {

@@ -7,10 +7,12 @@ public struct GCounter: Sendable {
 
   public init() {}
 
-  /// The sum of all counts. Saturates at the highest `UInt64`.
+  /// The counter's value: the sum of all per-replica counts. Saturates at `UInt64.max`.
   public var value: UInt64 { counts.entries.reduce(0) { $0.addingSaturated($1.value) } }
 
-  /// - Returns: the delta; the bottom value if `amount` is 0.
+  /// Increments the counter by `amount`.
+  ///
+  /// - Returns: the delta, which is empty if `amount` is 0.
   @discardableResult
   public mutating func add(_ amount: UInt64, by replica: ReplicaID) -> GCounter {
     var delta = GCounter()
@@ -21,7 +23,7 @@ public struct GCounter: Sendable {
     return delta
   }
 
-  /// The part of this value that would change `known` in a merge.
+  /// Returns a delta with the changes in this counter that `known` lacks.
   package func subtracting(_ known: GCounter) -> GCounter {
     var delta = GCounter()
     delta.counts = counts.exceeding(known.counts)
@@ -51,20 +53,24 @@ extension GCounter: CRDT {
   public func fold(into digest: inout Digest) { counts.fold(into: &digest) }
 }
 
-/// A counter that can go up and down, made of two that only grow (Shapiro et al., specification 7).
+/// A counter that supports increments and decrements, built from two grow-only counters (Shapiro et al.,
+/// specification 7).
 public struct PNCounter: Sendable {
   private var up = GCounter()
   private var down = GCounter()
 
   public init() {}
 
-  /// The ups minus the downs. Saturates at the lowest and at the highest `Int64`.
+  /// The sum of increments minus the sum of decrements. Saturates at `Int64.min` and `Int64.max`.
   public var value: Int64 {
-    let (rises, falls) = (up.value, down.value)
+    let rises = up.value
+    let falls = down.value
     return rises >= falls
       ? Int64(clamping: rises - falls) : falls - rises > UInt64(Int64.max) ? .min : -Int64(falls - rises)
   }
 
+  /// Adds `amount`, which may be negative, to the counter.
+  ///
   /// - Returns: the delta.
   @discardableResult
   public mutating func add(_ amount: Int64, by replica: ReplicaID) -> PNCounter {
@@ -77,10 +83,11 @@ public struct PNCounter: Sendable {
     return delta
   }
 
-  /// The part of this value that would change `known` in a merge.
+  /// Returns a delta with the changes in this counter that `known` lacks.
   package func subtracting(_ known: PNCounter) -> PNCounter {
     var delta = PNCounter()
-    (delta.up, delta.down) = (up.subtracting(known.up), down.subtracting(known.down))
+    delta.up = up.subtracting(known.up)
+    delta.down = down.subtracting(known.down)
     return delta
   }
 }

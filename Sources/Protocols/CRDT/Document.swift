@@ -6,11 +6,12 @@
 ///       static let fields: [DocumentField<Note>] = [.init("title", \.title), .init("body", \.body)]
 ///     }
 public protocol Document: CRDT {
-  /// All stored properties. A property that is missing here is not replicated. Each replica must have the same list.
+  /// The document's replicated fields. Stored properties that are not listed are not replicated. All replicas must
+  /// use the same list.
   static var fields: [DocumentField<Self>] { get }
 }
 
-// A copy of a struct would retain each closure.
+// A class, because copying a struct would retain every closure.
 /// A field of a `Document`.
 public final class DocumentField<Root>: Sendable {
   @usableFromInline let merge: @Sendable (inout Root, Root) -> Bool
@@ -23,7 +24,10 @@ public final class DocumentField<Root>: Sendable {
   @usableFromInline let value: @Sendable (Root) -> any CRDT
   @usableFromInline let name: String
 
-  /// - Parameter name: begins the path of the field's conflicts.
+  /// Creates a field for the property at `path`.
+  ///
+  /// - Parameter name: the field's name. A conflict in this field is reported with a path that starts with this
+  ///   name.
   @inlinable public init<Value: CRDT>(_ name: String, _ path: any WritableKeyPath<Root, Value> & Sendable) {
     self.name = name
     value = { $0[keyPath: path] }

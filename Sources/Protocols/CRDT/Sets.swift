@@ -8,12 +8,15 @@ public struct GSet<Element: WireValue & Comparable & Hashable>: CRDT {
   @inlinable public var elements: [Element] { members.entries.map { $0.key } }
   @inlinable public func contains(_ element: Element) -> Bool { members[element] != nil }
 
-  /// - Returns: the delta; the bottom value if the element is in the set already.
+  /// Adds an element.
+  ///
+  /// - Returns: the delta to send to other replicas, which is empty if the set already contains the element.
   @discardableResult
   @inlinable public mutating func add(_ element: Element) -> GSet {
     var delta = GSet()
     guard !contains(element) else { return delta }
-    (members[element], delta.members[element]) = (Nothing(), Nothing())
+    members[element] = Nothing()
+    delta.members[element] = Nothing()
     return delta
   }
 
@@ -41,10 +44,14 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
   @inlinable public var elements: [Element] { isRemoved.entries.filter { !$0.value }.map { $0.key } }
   @inlinable public func contains(_ element: Element) -> Bool { isRemoved[element] == false }
 
-  /// - Returns: the delta; the bottom value if the element is in the set, or was.
+  /// Adds an element.
+  ///
+  /// - Returns: the delta, which is empty if the element was ever added before.
   @discardableResult
   @inlinable public mutating func add(_ element: Element) -> TwoPhaseSet { advance(element, from: nil, to: false) }
 
+  /// Removes an element permanently.
+  ///
   /// - Returns: the delta; the bottom value if the element is not in the set.
   @discardableResult
   @inlinable public mutating func remove(_ element: Element) -> TwoPhaseSet {
@@ -54,7 +61,8 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
   @inlinable mutating func advance(_ element: Element, from former: Bool?, to phase: Bool) -> TwoPhaseSet {
     var delta = TwoPhaseSet()
     guard isRemoved[element] == former else { return delta }
-    (isRemoved[element], delta.isRemoved[element]) = (phase, phase)
+    isRemoved[element] = phase
+    delta.isRemoved[element] = phase
     return delta
   }
 
@@ -71,8 +79,9 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
   }
 }
 
-/// A set in which an addition wins over a concurrent removal. It keeps no tombstones: "An optimized conflict-free
-/// replicated set", Bieniusa et al., 2012, in the form with deltas of Almeida et al., section 7.4.
+/// An observed-remove set, in which an addition wins over a concurrent removal. It needs no tombstones (Bieniusa et
+/// al., "An optimized conflict-free replicated set", 2012). This is the delta-state variant from Almeida et al.,
+/// section 7.4.
 public struct ORSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
   public var store = DotMap<Element, DotValues<Nothing>>()
   public var context = CausalContext()
@@ -84,21 +93,25 @@ public struct ORSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
   @inlinable public var count: Int { store.stores.count }
   @inlinable public func contains(_ element: Element) -> Bool { store.stores[element] != nil }
 
+  /// Adds an element.
+  ///
   /// - Returns: the delta.
   @discardableResult
   @inlinable public mutating func add(_ element: Element, by replica: ReplicaID) -> ORSet {
     replace(element, with: Nothing(), by: replica)
   }
 
+  /// Removes an element. Concurrent additions that this replica has not observed are preserved.
+  ///
   /// - Returns: the delta; the bottom value if the element is not in the set.
   @discardableResult
   @inlinable public mutating func remove(_ element: Element) -> ORSet { erase(element) }
 }
 
-/// A set in which a removal wins over a concurrent addition (Almeida et al., section 7.4). A removal leaves a tombstone until `collect`
-/// forgets it.
+/// A set in which a removal wins over a concurrent addition (Almeida et al., section 7.4). A removal leaves a
+/// tombstone until `collect` discards it.
 public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
-  /// The latest operations on each element: true for an addition.
+  /// The latest operations on each element: true for an addition and false for a removal.
   public var store = DotMap<Element, DotValues<Bool>>()
   public var context = CausalContext()
 
@@ -108,13 +121,15 @@ public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalC
   @inlinable public var elements: [Element] { store.stores.entries.filter { $0.value.isPresent }.map { $0.key } }
   @inlinable public func contains(_ element: Element) -> Bool { store.stores[element]?.isPresent ?? false }
 
+  /// Adds an element.
+  ///
   /// - Returns: the delta.
   @discardableResult
   @inlinable public mutating func add(_ element: Element, by replica: ReplicaID) -> RemoveWinsSet {
     replace(element, with: true, by: replica)
   }
 
-  /// Removes the element even if this replica does not know it yet.
+  /// Removes an element, even if this replica has not observed it yet.
   ///
   /// - Returns: the delta.
   @discardableResult
@@ -132,6 +147,6 @@ public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalC
 }
 
 extension DotValues<Bool> {
-  /// Whether there is no removal among the entries.
+  /// Whether the element is in the set, which is the case if none of its entries is a removal.
   @inlinable var isPresent: Bool { values.entries.allSatisfy { $0.value } }
 }

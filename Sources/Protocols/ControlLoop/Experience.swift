@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// Learned thresholds in ppm of their defaults, from 900,000 to 1,000,000. They can make a node more sensitive than the
-/// defaults, but never less.
+/// The learned detection thresholds, in ppm of their default values (900,000 to 1,000,000). Learning can only make
+/// detection more sensitive.
 public struct Thresholds: Hashable, Sendable {
   public static let range: ClosedRange<Int64> = 900_000...1_000_000
 
@@ -13,7 +13,8 @@ public struct Thresholds: Hashable, Sendable {
 
   public init() {}
 
-  /// In ppm of the default. Values out of range are clamped. Setting a metric that has no threshold has no effect.
+  /// The threshold for `metric`, in ppm of its default. Out-of-range values are clamped. Setting a metric that has
+  /// no threshold has no effect.
   public subscript(metric: Metric) -> Int64 {
     get {
       switch metric {
@@ -39,14 +40,15 @@ public struct Thresholds: Hashable, Sendable {
   }
 }
 
-/// What the group has learned from earlier incidents. The host stores it, and adds what the loop reports as `checked`
-/// and as `threshold`.
+/// Remediation statistics and thresholds that the group learned from earlier incidents. The caller stores this
+/// value and updates it from the loop's `checked` and `threshold` reports.
 public struct Experience: Hashable, Sendable {
-  /// The results of one remedy against one cause.
+  /// The statistics of one remediation for one cause.
   public struct Record: Hashable, Sendable {
     public var tries: Int64
     public var successes: Int64
-    /// The total time from the first attempt to the verdict, over all successes; in ms.
+    /// The total time that all successful remediations took, in milliseconds. Each is measured from the first
+    /// attempt until its effect was verified.
     public var milliseconds: Int64
 
     public init(tries: Int64 = 0, successes: Int64 = 0, milliseconds: Int64 = 0) {
@@ -55,17 +57,18 @@ public struct Experience: Hashable, Sendable {
       self.milliseconds = milliseconds
     }
 
-    /// The chance that the next try helps, by Laplace's rule of succession. It is at least `floor`, so that a series of failures
-    /// does not make the group unlearn a remedy for good.
+    /// Estimates the probability that the next attempt succeeds, using Laplace's rule of succession. The result is
+    /// at least `floor`, so that a series of failures never rules out a remediation permanently.
     ///
-    /// - Parameter floor: in ppm.
+    /// - Parameter floor: the minimum probability, in ppm.
     public func chance(floor: Int64) -> Double {
       max((Double(min(successes, tries)) + 1) / (Double(tries) + 2), Double(floor) / 1e6)
     }
 
-    /// The chance of success divided by the mean time of a success, which counts as at least 0.1 s.
+    /// Returns the success probability divided by the mean time to success (at least 0.1 s).
     ///
-    /// - Parameter expected: counts as the time of one more success, so that a remedy without any has a score too.
+    /// - Parameter expected: a prior for the time to success. Counts as one extra sample, so that a remediation
+    ///   that never succeeded still has a score.
     public func score(floor: Int64, expected: Nanoseconds) -> Double {
       chance(floor: floor) / max((Double(milliseconds) / 1e3 + expected.seconds) / (Double(successes) + 1), 0.1)
     }
@@ -87,18 +90,19 @@ public struct Experience: Hashable, Sendable {
   }
 }
 
-/// What the host knows at the time of a cycle.
+/// The cluster state that the caller passes to each cycle of the loop.
 public struct LoopContext: Hashable, Sendable {
   public var experience: Experience
   /// Whether this node is responsible for acting on dead peers.
   public var isDecider: Bool
   /// Whether this node is failed over or quarantined.
   public var isOutOfService: Bool
-  /// The peers that are out of service, in any order. Only used by the decider.
+  /// The peers that are out of service, in any order. Used only if `isDecider` is true.
   public var outOfService: [NodeID]
-  /// Which of `scaleUp` and `clearCache` are possible now.
+  /// The optional remediations (`scaleUp` and `clearCache`) that are currently available.
   public var possible: RemedySet = []
-  /// Whether this node is out of service, and those in service are overloaded.
+  /// Whether this node's capacity is needed: the node is out of service, and the nodes that are in service are
+  /// overloaded.
   public var isNeeded = false
 
   public init(

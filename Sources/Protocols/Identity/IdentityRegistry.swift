@@ -1,6 +1,6 @@
-/// A request that an identity server refuses.
+/// The error for a request that an identity server rejects.
 public struct RegistryError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The numbers are those of gRPC's status codes.
+  /// The error category. Raw values match the gRPC status codes.
   public enum Code: Int32, Sendable {
     case unknown = 2, invalidArgument = 3, notFound = 5, alreadyExists = 6, permissionDenied = 7,
       failedPrecondition = 9
@@ -9,11 +9,14 @@ public struct RegistryError: Error, Hashable, Sendable, CustomStringConvertible 
   public let code: Code
   public let description: String
 
-  package init(_ code: Code, _ description: String) { (self.code, self.description) = (code, description) }
+  package init(_ code: Code, _ description: String) {
+    self.code = code
+    self.description = description
+  }
 }
 
-/// What the servers of a trust domain know about entries, agents, issued SVIDs and other trust domains. The simulated servers
-/// replicate this value, and the embedded server stores it.
+/// The SPIRE server state for a trust domain: registration entries, agents, issued SVIDs and federation data.
+/// Simulated servers replicate this value, and the embedded server persists it.
 package struct IdentityRegistry: Hashable, Sendable, Codable {
   package struct Issued: Hashable, Sendable, Codable {
     package let serial: UInt64
@@ -23,24 +26,24 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   private struct JoinToken: Hashable, Sendable, Codable {
     let expiry: UnixTime
-    /// The key of the agent that has used it.
+    /// The public key of the agent that used the token, or nil if it is unused.
     var key: [UInt8]?
   }
 
-  /// The seconds for which an expired SVID is remembered, for peers whose clocks are behind.
+  /// How long an expired SVID is retained, in seconds, to allow for peers whose clocks are behind.
   private static let retention: Int64 = 3_600
 
   package let trustDomain: TrustDomain
   private var entriesByParent: [SPIFFEID: [RegistrationEntry]] = [:]
-  /// By the name of the entry.
+  /// The parent ID of each entry, keyed by entry name.
   private var parents: [String: SPIFFEID] = [:]
   package private(set) var agents: [SPIFFEID: AttestedAgent] = [:]
-  /// The fingerprint with which each node key has attested first.
+  /// Maps each node's public key to the fingerprint of the certificate used in its first attestation.
   private var fingerprints: [[UInt8]: String] = [:]
   private var tokens: [String: JoinToken] = [:]
-  /// The SVIDs that are not revoked, by the ID with which they would be revoked.
+  /// The issued SVIDs that are not revoked, keyed by the SPIFFE ID of their holder.
   private var issued: [SPIFFEID: [Issued]] = [:]
-  /// In the order of revocation.
+  /// The revoked SVIDs, in order of revocation.
   package private(set) var revoked: [Issued] = []
   package private(set) var federatedBundles: [TrustDomain: TrustBundle] = [:]
   package var relationships: [TrustDomain: FederationRelationship] = [:]
@@ -53,17 +56,18 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   package func entry(named name: String) throws(RegistryError) -> RegistrationEntry {
     guard let parent = parents[name], let entry = entriesByParent[parent]?.first(where: { $0.name == name }) else {
-      throw RegistryError(.notFound, "there is no entry \(name)")
+      throw RegistryError(.notFound, "registration entry \(name) not found")
     }
     return entry
   }
 
-  /// The entries that an agent may hand out.
+  /// Returns the unexpired registration entries whose parent is `agent`.
   package func entries(of agent: SPIFFEID, at now: UnixTime) -> [RegistrationEntry] {
-    entriesByParent[agent, default: []].filter { $0.isInForce(at: now) }
+    entriesByParent[agent, default: []].filter { $0.isActive(at: now) }
   }
 
-  /// Workload attestation: the entries of which the workload has all selectors.
+  /// Returns the agent's registration entries that match a workload. An entry matches if `selectors` contains all
+  /// of the entry's selectors.
   package func entries(of agent: SPIFFEID, matching selectors: [WorkloadSelector], at now: UnixTime)
     -> [RegistrationEntry]
   {
@@ -72,7 +76,7 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   package mutating func create(_ entry: RegistrationEntry) throws(RegistryError) {
     guard parents[entry.name] == nil else {
-      throw RegistryError(.alreadyExists, "there is an entry \(entry.name) already")
+      throw RegistryError(.alreadyExists, "registration entry \(entry.name) already exists")
     }
     try check(entry)
     parents[entry.name] = entry.parent
@@ -104,37 +108,41 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
   private func check(_ entry: RegistrationEntry) throws(RegistryError) {
     try checkWorkloadID(entry.id)
     guard entry.parent.trustDomain == trustDomain else {
-      throw RegistryError(.invalidArgument, "found the parent \(entry.parent); expected one in \(trustDomain)")
+      throw RegistryError(.invalidArgument, "found the parent \(entry.parent); expected an ID in \(trustDomain)")
     }
-    guard !entry.selectors.isEmpty else { throw RegistryError(.invalidArgument, "expected at least one selector") }
+    guard !entry.selectors.isEmpty else {
+      throw RegistryError(.invalidArgument, "a registration entry requires at least one selector")
+    }
     guard min(entry.x509Lifetime, entry.jwtLifetime) >= 0 else {
-      throw RegistryError(.invalidArgument, "a lifetime is negative")
+      throw RegistryError(.invalidArgument, "an SVID lifetime must not be negative")
     }
     if let unknown = entry.federatesWith.first(where: { federatedBundles[$0] == nil }) {
-      throw RegistryError(.invalidArgument, "there is no bundle of \(unknown)")
+      throw RegistryError(.invalidArgument, "no trust bundle for \(unknown)")
     }
     let similar = entriesByParent[entry.parent]?.first {
       $0.name != entry.name && $0.id == entry.id && Set($0.selectors) == Set(entry.selectors)
     }
     if let similar {
-      throw RegistryError(.alreadyExists, "the entry \(similar.name) has the same ID, parent and selectors")
+      throw RegistryError(
+        .alreadyExists, "registration entry \(similar.name) has the same ID, parent and selectors")
     }
   }
 
   // MARK: Agents
 
   package mutating func addToken(_ token: String, until expiry: UnixTime) throws(RegistryError) {
-    guard tokens[token] == nil else { throw RegistryError(.alreadyExists, "there is such a join token already") }
+    guard tokens[token] == nil else { throw RegistryError(.alreadyExists, "the join token already exists") }
     tokens[token] = JoinToken(expiry: expiry)
   }
 
-  /// Admits an agent, and returns its ID. A join token can be repeated with the same key, because the answer may be lost.
+  /// Admits an agent and returns its ID. A join token may be retried with the same key, because the response may
+  /// have been lost.
   package mutating func admit(_ attestation: NodeAttestation, at now: UnixTime) throws(RegistryError) -> SPIFFEID {
-    // A node keeps its ID, and so its ban, if it shows another certificate for its key. Anybody can make one, by changing
-    // an ECDSA signature (r, s) to (r, -s).
+    // A node that presents a different certificate for the same key keeps its ID, and therefore its ban. Anyone can
+    // create such a certificate by changing an ECDSA signature (r, s) to (r, -s).
     let claim = attestation.nodeKey.flatMap { fingerprints[$0] } ?? attestation.claim
     guard attestation.state == .complete, let id = try? attestation.method.agentID(claim, in: trustDomain) else {
-      throw RegistryError(.permissionDenied, "the attestation has failed")
+      throw RegistryError(.permissionDenied, "attestation failed")
     }
     guard agents[id]?.isBanned != true else { throw RegistryError(.permissionDenied, "the agent is banned") }
     if attestation.method == .joinToken {
@@ -148,9 +156,9 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     return id
   }
 
-  /// Removes or bans an agent, and revokes its own SVIDs and those that it has handed out.
+  /// Evicts or bans an agent, and revokes the SVIDs issued to the agent and its workloads.
   package mutating func evict(_ agent: SPIFFEID, bans: Bool, at now: UnixTime) throws(RegistryError) {
-    guard agents[agent] != nil else { throw RegistryError(.notFound, "there is no agent \(agent)") }
+    guard agents[agent] != nil else { throw RegistryError(.notFound, "agent \(agent) not found") }
     if bans { agents[agent]?.isBanned = true } else { agents[agent] = nil }
     revokeAll(of: agent, at: now)
   }
@@ -169,33 +177,35 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     }
   }
 
-  /// Whether the SVID was issued, and is not revoked.
+  /// Returns true if the SVID was issued and is not revoked.
   ///
-  /// - Parameter holder: nil for any holder.
+  /// - Parameter holder: the expected holder, or nil for any holder.
   package func isGood(serial: UInt64, holder: SPIFFEID?) -> Bool {
     (holder.map { issued[$0] ?? [] } ?? Array(issued.values.joined())).contains { $0.serial == serial }
   }
 
   // MARK: Federation
 
-  /// Stores the bundle of another trust domain. An older bundle is refused, because it would restore removed roots.
+  /// Stores the bundle of a federated trust domain. Rejects an older bundle, because it would restore removed
+  /// roots.
   package mutating func federate(_ bundle: TrustBundle) throws(RegistryError) {
     guard bundle.trustDomain != trustDomain else {
-      throw RegistryError(.invalidArgument, "\(trustDomain) is the own trust domain")
+      throw RegistryError(.invalidArgument, "\(trustDomain) is the server's own trust domain")
     }
     if let known = federatedBundles[bundle.trustDomain], bundle.sequence < known.sequence {
       throw RegistryError(
-        .failedPrecondition, "found the sequence number \(bundle.sequence); expected at least \(known.sequence)")
+        .failedPrecondition,
+        "found the bundle sequence number \(bundle.sequence); expected at least \(known.sequence)")
     }
     federatedBundles[bundle.trustDomain] = bundle
   }
 
   package mutating func removeBundle(of domain: TrustDomain) throws(RegistryError) {
     if let entry = entries.first(where: { $0.federatesWith.contains(domain) }) {
-      throw RegistryError(.failedPrecondition, "the entry \(entry.name) federates with \(domain)")
+      throw RegistryError(.failedPrecondition, "registration entry \(entry.name) federates with \(domain)")
     }
     guard federatedBundles.removeValue(forKey: domain) != nil else {
-      throw RegistryError(.notFound, "there is no bundle of \(domain)")
+      throw RegistryError(.notFound, "no trust bundle for \(domain)")
     }
   }
 }

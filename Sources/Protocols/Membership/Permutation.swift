@@ -5,7 +5,7 @@ import FaultlinePrimitives
 /// power of four. A result that is not below the count is enciphered again until it is (cycle walking: Black and
 /// Rogaway, "Ciphers with arbitrary finite domains", 2002).
 package struct Permutation: Hashable, Sendable {
-  /// From 1 to 2³² − 1.
+  /// The number of elements, from 1 to 2³² − 1.
   package let count: UInt32
   package let key: UInt64
 
@@ -14,8 +14,8 @@ package struct Permutation: Hashable, Sendable {
     self.key = key
   }
 
-  /// Maps each position below `count` to a different value below `count`. On average this takes at most four
-  /// applications of the network. If `count` is below 64, it can take up to 128, which is one or two microseconds.
+  /// Returns the element at `position` in the permutation. On average, this takes at most four passes through the
+  /// Feistel network. If `count` is below 64, it can take up to 128 passes (1–2 µs).
   package subscript(position: UInt32) -> UInt32 {
     guard count > 1 else { return 0 }
     // At least four bits for each half: with fewer, some permutations are noticeably more likely than others.
@@ -27,7 +27,8 @@ package struct Permutation: Hashable, Sendable {
 
   private func encipher(_ value: UInt64, _ half: UInt64) -> UInt64 {
     let mask: UInt64 = 1 << half - 1
-    var (left, right) = (value >> half, value & mask)
+    var left = value >> half
+    var right = value & mask
     for round: UInt64 in 0..<4 {
       (left, right) = (right, left ^ avalanche(key ^ avalanche(round << 32 | right)) & mask)
     }

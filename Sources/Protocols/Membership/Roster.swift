@@ -1,10 +1,9 @@
 import FaultlinePrimitives
 
-/// Everything that a member knows about the others. Only deviations from the initial state, alive in incarnation 0,
-/// take memory.
+/// A member's view of the other members. Stores only deviations from the initial state (alive in incarnation 0).
 package struct Roster: Hashable, Sendable {
-  /// The deviations, in ascending order of nodes. A record can be replaced but is never removed, because no claim that
-  /// overrides another one is equal to the initial state.
+  /// The records of members that are no longer in their initial state, sorted by node ID. Records are replaced but
+  /// never removed, because a member cannot return to its initial state.
   package private(set) var records: ContiguousArray<Membership.Update> = []
   package private(set) var suspects = 0
   package private(set) var dead = 0
@@ -12,20 +11,21 @@ package struct Roster: Hashable, Sendable {
   package init() {}
 
   package func claim(about node: NodeID) -> Membership.Update {
-    let place = place(of: node)
-    guard place < records.count, records[place].node == node else {
+    let index = index(of: node)
+    guard index < records.count, records[index].node == node else {
       return Membership.Update(node, .alive, incarnation: 0)
     }
-    return records[place]
+    return records[index]
   }
 
-  /// Stores the claim if it overrides what is known. Returns the former status in that case, and nil otherwise.
+  /// Stores `update` if it overrides the member's current record. Returns the member's previous status, or nil if
+  /// the update was ignored.
   package mutating func take(_ update: Membership.Update) -> Membership.Status? {
-    let place = place(of: update.node)
-    let isKnown = place < records.count && records[place].node == update.node
-    let former = isKnown ? records[place] : Membership.Update(update.node, .alive, incarnation: 0)
+    let index = index(of: update.node)
+    let isKnown = index < records.count && records[index].node == update.node
+    let former = isKnown ? records[index] : Membership.Update(update.node, .alive, incarnation: 0)
     guard update.overrides(former) else { return nil }
-    if isKnown { records[place] = update } else { records.insert(update, at: place) }
+    if isKnown { records[index] = update } else { records.insert(update, at: index) }
     count(former.status, -1)
     count(update.status, 1)
     return former.status
@@ -39,18 +39,18 @@ package struct Roster: Hashable, Sendable {
     }
   }
 
-  /// The index of the first record about this node or a later one.
-  private func place(of node: NodeID) -> Int {
+  /// Returns the index of the record for `node`, or its insertion index if there is no record.
+  private func index(of node: NodeID) -> Int {
     records.indices.partitioningIndex { records[$0].node >= node }
   }
 
   // MARK: Selection
 
-  /// The member at index `rank`, from 0, among those that are neither dead nor in `excluded`.
+  /// Returns the member at the zero-based index `rank`, skipping dead members and the members in `excluded`.
   ///
-  /// - Parameter excluded: in ascending order, without dead members.
+  /// - Parameter excluded: the members to skip. Must be sorted and must not contain dead members.
   package func member(ranked rank: Int, without excluded: ContiguousArray<NodeID>) -> NodeID {
-    // Each member that is left out, up to the candidate, moves the candidate up by one.
+    // Each skipped member at or below the candidate increments the candidate.
     var candidate = UInt32(rank)
     var next = 0
     func passExcluded(below bound: UInt32) {
@@ -70,7 +70,7 @@ package struct Roster: Hashable, Sendable {
     return NodeID(candidate)
   }
 
-  /// The dead member at index `rank`, from 0; nil if there are not enough.
+  /// Returns the dead member at the zero-based index `rank`, or nil if `rank` is out of range.
   package func deadMember(ranked rank: Int) -> NodeID? {
     records.lazy.filter { $0.status == .dead }.dropFirst(rank).first?.node
   }

@@ -1,16 +1,17 @@
 /// The log of one server. It holds the entries after `base`; earlier ones are covered by a snapshot. `Raft` keeps track
 /// of which entries are durable.
 ///
-/// Entries are stored in segments of equal size, so that a long log never moves to grow, and a copy shares all but the
-/// last segment. Terms never decrease along a log and are stored as runs.
+/// Entries are stored in fixed-size segments, so a growing log is never reallocated, and a copy shares all but the
+/// last segment. Terms never decrease along a log and are run-length encoded.
 public struct Log: Hashable, Sendable {
-  /// The full segments, and the last one, which may be full too. It is kept apart because only it is written.
+  /// All segments except the last. The last segment is the only one that is mutated, so it is kept in `tail`, even
+  /// when it is full.
   private var full: ContiguousArray<ContiguousArray<Entry>> = []
   private var tail: ContiguousArray<Entry> = []
-  /// A full segment has 2 to this power entries.
+  /// The base-2 logarithm of the segment size.
   private let shift: Int
   private var terms = TermRuns()
-  /// Entries whose segments were removed: a multiple of the segment size, and at most `base`.
+  /// The number of entries in removed segments: a multiple of the segment size, and at most `base`.
   private var start = 0
   /// The index of the last compacted entry; 0 if there is none. Its term is still known.
   public private(set) var base: LogIndex = 0
@@ -19,9 +20,11 @@ public struct Log: Hashable, Sendable {
   /// The fingerprint of the last entry; nil if there is none after `base`.
   public private(set) var lastFingerprint: UInt64?
 
-  /// - Parameter segment: entries in a segment, 1 to 65,536; rounded up to a power of two.
+  /// Creates a log that contains `entries`.
+  ///
+  /// - Parameter segment: the number of entries per segment, 1 to 65,536; rounded up to a power of two.
   public init(_ entries: ContiguousArray<Entry> = [], segment: Int = 1024) {
-    precondition((1...65_536).contains(segment), "a log's segment holds 1 to 65,536 entries")
+    precondition((1...65_536).contains(segment), "a log segment must hold 1 to 65,536 entries")
     shift = Int.bitWidth - (segment - 1).leadingZeroBitCount
     for entry in entries { append(entry) }
   }
@@ -30,26 +33,28 @@ public struct Log: Hashable, Sendable {
   ///
   /// - Precondition: `base...lastIndex` contains `index`.
   public func term(at index: LogIndex) -> Term {
-    precondition(index <= lastIndex && index >= base, "a term is asked for beyond the log's ends")
+    precondition(index <= lastIndex && index >= base, "log index out of range")
     return terms.term(at: index)
   }
 
+  /// Accesses the entry at `index`.
+  ///
   /// - Precondition: `base + 1...lastIndex` contains `index`.
   public subscript(index: LogIndex) -> Entry {
     // Yields the entry in place, because a copy would retain it.
     _read {
-      let place = Int(index) &- 1 &- start
-      let segment = place >> shift
+      let offset = Int(index) &- 1 &- start
+      let segment = offset >> shift
       if segment < full.count {
-        yield full[segment][place & ((1 << shift) - 1)]
+        yield full[segment][offset & ((1 << shift) - 1)]
       } else {
-        yield tail[place &- (full.count << shift)]
+        yield tail[offset &- (full.count << shift)]
       }
     }
   }
 
-  /// Whether the log contains an entry with this index and term, or has compacted it last: the consistency check of
-  /// AppendEntries.
+  /// The AppendEntries consistency check: whether an entry with this index and term is in the log or is the last
+  /// compacted entry.
   public func contains(index: LogIndex, term: Term) -> Bool {
     index <= lastIndex && index >= base && self.term(at: index) == term
   }
@@ -74,13 +79,13 @@ public struct Log: Hashable, Sendable {
     terms.append(lastTerm, at: lastIndex)
   }
 
-  /// Removes everything after `index`.
+  /// Removes all entries after `index`.
   public mutating func truncate(after index: LogIndex) {
     // Entries that a snapshot covers are never truncated.
     let index = max(index, base)
     guard index < lastIndex else { return }
     let kept = Int(index) - start
-    // The last segment that stays, and how much of it.
+    // Find the last segment to keep.
     let segment = max(0, kept - 1) >> shift
     if segment < full.count {
       tail = full[segment]
@@ -98,7 +103,7 @@ public struct Log: Hashable, Sendable {
   /// - Precondition: `index <= lastIndex`.
   public mutating func compact(to index: LogIndex) {
     guard index > base else { return }
-    precondition(index <= lastIndex, "a log is compacted up to an entry that it has")
+    precondition(index <= lastIndex, "cannot compact past the end of the log")
     terms.forget(before: index)
     base = index
     if index == lastIndex { lastFingerprint = nil }
@@ -107,7 +112,8 @@ public struct Log: Hashable, Sendable {
     start += whole << shift
   }
 
-  /// Empties the log, which then continues after an entry with this index and term.
+  /// Removes all entries, and resets the log as if it had been compacted up to the given index and term. The next
+  /// entry is appended at `index + 1`.
   public mutating func reset(to index: LogIndex, term: Term) {
     full = []
     tail = []
@@ -119,7 +125,8 @@ public struct Log: Hashable, Sendable {
     lastFingerprint = nil
   }
 
-  /// Entries from `first` on: at most `limit` of them with at most `bytes` of commands, but at least one.
+  /// Returns up to `limit` entries starting at `first`, with at most `bytes` bytes of commands. The first entry is
+  /// included regardless of its size.
   ///
   /// - Precondition: `first > base`.
   public func slice(from first: LogIndex, limit: Int, bytes: Int = .max) -> ContiguousArray<Entry> {
@@ -137,24 +144,24 @@ public struct Log: Hashable, Sendable {
     return slice
   }
 
-  /// The size of the commands after `first` up to and including `last`, without compacted ones.
+  /// The total size in bytes of the commands after `first` up to and including `last`, excluding compacted entries.
   ///
   /// - Precondition: `last <= lastIndex`, or `first >= last`.
   public func bytes(after first: LogIndex, through last: LogIndex) -> Int {
     // The loop below reads memory without bounds checks.
-    precondition(last <= lastIndex || first >= last, "bytes are asked for beyond the log's end")
+    precondition(last <= lastIndex || first >= last, "the range extends past the end of the log")
     var size = 0
-    var place = Int(max(first, base)) - start
+    var offset = Int(max(first, base)) - start
     let stop = Int(last) - start
-    while place < stop {
+    while offset < stop {
       // One segment at a time.
-      let segment = place >> shift
+      let segment = offset >> shift
       let begin = segment << shift
       let end = min(stop, begin + (1 << shift))
-      let range = place &- begin..<end &- begin
+      let range = offset &- begin..<end &- begin
       // Borrows the segment, because a copy would retain it.
       size &+= segment < full.count ? Self.bytes(full[segment], range) : Self.bytes(tail, range)
-      place = end
+      offset = end
     }
     return size
   }
@@ -162,23 +169,23 @@ public struct Log: Hashable, Sendable {
   private static func bytes(_ entries: borrowing ContiguousArray<Entry>, _ range: Range<Int>) -> Int {
     entries.withUnsafeBufferPointer { entries in
       var size = 0
-      for place in range { size &+= entries[place].count }
+      for offset in range { size &+= entries[offset].count }
       return size
     }
   }
 
-  /// The first index of the entries that share the term at `index`. After a compaction the term may have begun earlier.
+  /// Returns the index of the first entry that has the same term as the entry at `index`. If the log was compacted,
+  /// the term may have begun before the returned index.
   public func firstIndexOfTerm(at index: LogIndex) -> LogIndex {
-    index == 0 ? 0 : terms.runs[terms.place(of: index)].first
+    index == 0 ? 0 : terms.runs[terms.runIndex(of: index)].first
   }
 
   /// The last index with `term` at or before `limit`; nil if there is none.
   public func lastIndex(ofTerm term: Term, notAfter limit: LogIndex) -> LogIndex? {
     let runs = terms.runs
-    guard let place = runs.lastIndex(where: { $0.term <= term }), runs[place].term == term,
-      runs[place].first <= limit
+    guard let run = runs.lastIndex(where: { $0.term <= term }), runs[run].term == term, runs[run].first <= limit
     else { return nil }
-    return min(limit, place + 1 < runs.count ? runs[place + 1].first - 1 : lastIndex)
+    return min(limit, run + 1 < runs.count ? runs[run + 1].first - 1 : lastIndex)
   }
 
   /// All entries after `base`, for tests and recovery.
@@ -186,7 +193,7 @@ public struct Log: Hashable, Sendable {
     ContiguousArray((ContiguousArray(full.joined()) + tail).dropFirst(Int(base) - start))
   }
 
-  /// Logs are equal if their entries are, whatever the segment size.
+  /// Returns whether two logs contain the same entries, regardless of their segment sizes.
   public static func == (left: Log, right: Log) -> Bool {
     left.lastIndex == right.lastIndex && left.base == right.base && left.terms == right.terms
       && left.entries == right.entries

@@ -1,13 +1,14 @@
-/// The messages of the paper's figure 2, and those of the dissertation. The envelope names the sender.
+/// A Raft message, from figure 2 of the paper or from the dissertation. The envelope identifies the sender.
 public enum Message: Hashable, Sendable {
   case requestVote(RequestVote)
   case voteReply(VoteReply)
   case appendEntries(AppendEntries)
   case appendReply(AppendReply)
-  /// A follower asks for the index that it must have applied before it answers reads (dissertation, 6.4). `ticket` is
-  /// the latest of its reads that this covers. A server never uses a ticket twice, even after a restart.
+  /// A follower's request for the log index up to which it must apply entries before serving reads (dissertation,
+  /// 6.4). `ticket` identifies the latest read that the request covers. A server never reuses a ticket, even after
+  /// a restart.
   case readIndex(term: Term, ticket: ReadTicket)
-  /// `index` is nil if the receiver could not confirm the reads: it is not the leader, or has too many reads.
+  /// The response to `readIndex`. `index` is nil if the responder is not the leader or has too many pending reads.
   case readIndexReply(term: Term, ticket: ReadTicket, index: LogIndex?)
   // Indirect, so that the other cases stay small.
   indirect case installSnapshot(InstallSnapshot)
@@ -27,13 +28,14 @@ public enum Message: Hashable, Sendable {
     }
   }
 
-  /// The same message, but a rejection lets the leader step back by one entry only.
+  /// Returns the message without its conflict hint, so that a rejection makes the leader step back only one entry.
   public consuming func withoutHint() -> Message {
     guard case .appendReply(let reply) = self else { return self }
     return .appendReply(AppendReply(term: reply.term, stamp: reply.stamp, result: reply.result.withoutHint))
   }
 
-  /// Whether the message carries a term that its sender has not entered: a pre-vote request, or a granted pre-vote.
+  /// Whether the message carries a term that its sender has not entered yet. This is true for pre-vote requests and
+  /// for responses that grant a pre-vote.
   var termIsHypothetical: Bool {
     switch self {
     case .requestVote(let message): message.isPreVote
@@ -44,14 +46,14 @@ public enum Message: Hashable, Sendable {
 }
 
 public struct RequestVote: Hashable, Sendable {
-  /// In a pre-vote, the term that the sender would enter.
+  /// The candidate's term. For a pre-vote, the term that the sender would enter.
   public var term: Term
   public var lastIndex: LogIndex
   public var lastTerm: Term
   /// Whether this is a pre-vote (dissertation, 9.6).
   public var isPreVote: Bool
-  /// Whether the leader has asked for this election. Voters then take part although they hear from the leader
-  /// (dissertation, 4.2.3).
+  /// Whether the leader requested this election. If so, voters take part even if they recently heard from the
+  /// leader (dissertation, 4.2.3).
   public var isLeadershipTransfer: Bool
 
   public init(
@@ -78,7 +80,7 @@ public struct VoteReply: Hashable, Sendable {
   }
 }
 
-/// Entries that follow the one at `previousIndex` of `previousTerm`; a heartbeat has none.
+/// A request to append entries after the entry with `previousIndex` and `previousTerm`. A heartbeat has no entries.
 public struct AppendEntries: Hashable, Sendable {
   public var term: Term
   public var previousIndex: LogIndex
@@ -87,11 +89,12 @@ public struct AppendEntries: Hashable, Sendable {
   public private(set) var stamp: Stamp
   public var entries: ContiguousArray<Entry>
 
-  /// The leader's current round. An answer with this round confirms that the sender was the leader when the round
-  /// began.
+  /// The leader's current heartbeat round. A response that echoes it confirms that the sender was still the leader
+  /// when the round began.
   public var round: UInt64 { stamp.round }
 
-  /// The incarnation in which the receiver has told the leader that it has lost entries; 0 if there is none.
+  /// If the receiver told the leader that it lost log entries, the receiver's incarnation number at that time;
+  /// otherwise 0.
   public var repairedIncarnation: UInt64 { stamp.incarnation }
 }
 
@@ -107,21 +110,24 @@ extension AppendEntries {
   }
 }
 
-/// A round, an incarnation and what the server has lost, packed into one word because messages are moved by the
-/// million.
+/// Message metadata: a heartbeat round, an incarnation number and a `DataLoss` value. They are packed into one
+/// 64-bit word to keep messages small in memory.
 public struct Stamp: Hashable, Sendable {
   public let rawValue: UInt64
 
-  /// nil for a word that no server creates.
+  /// Creates a stamp from its packed representation. Returns nil if the top two bits are not a valid `DataLoss`
+  /// value.
   public init?(rawValue: UInt64) {
     guard DataLoss(rawValue: UInt8(rawValue >> 62)) != nil else { return nil }
     self.rawValue = rawValue
   }
 
-  /// - Precondition: `round` is below 2⁴⁰, which is a heartbeat each millisecond for thirty years, and `incarnation` below
-  ///   2²².
+  /// Packs the given values into a stamp.
+  ///
+  /// - Precondition: `round` is below 2⁴⁰, which is enough for one heartbeat per millisecond for thirty years, and
+  ///   `incarnation` is below 2²².
   init(round: UInt64, incarnation: UInt64, lost: DataLoss = .nothing) {
-    precondition(round < 1 << 40 && incarnation < 1 << 22, "a server lives too long")
+    precondition(round < 1 << 40 && incarnation < 1 << 22, "round or incarnation out of range")
     rawValue = round | incarnation << 40 | UInt64(lost.rawValue) << 62
   }
 
@@ -132,16 +138,17 @@ public struct Stamp: Hashable, Sendable {
 
 public struct AppendReply: Hashable, Sendable {
   public enum Result: Hashable, Sendable {
-    /// The log is durable and equal to the leader's up to this index.
+    /// The follower's log is durable and matches the leader's log up to this index.
     case matched(LogIndex)
-    /// The log has no entry at `previous` with the term of the request. `conflictTerm` is the term of the entry there,
-    /// or 0 if the log is shorter; `conflictIndex` is the first index of that term, or the one after the log's end
-    /// (section 5.3, the optimization at its end).
+    /// The follower's log has no entry at `previous` with the requested term. `conflictTerm` is the term of the
+    /// conflicting entry, and `conflictIndex` is the first index of that term. If the log is too short,
+    /// `conflictTerm` is 0 and `conflictIndex` is the last index plus 1 (see the optimization at the end of section
+    /// 5.3).
     case rejected(previous: LogIndex, conflictTerm: Term, conflictIndex: LogIndex)
-    /// The sender's term is out of date.
+    /// The request's term is out of date.
     case stale
 
-    /// A rejection that only says that the entry at `previous` is missing.
+    /// The result without its conflict hint: a rejection reports only that the entry at `previous` is missing.
     var withoutHint: Result {
       guard case .rejected(let previous, _, _) = self else { return self }
       return .rejected(previous: previous, conflictTerm: 0, conflictIndex: previous)
@@ -152,10 +159,10 @@ public struct AppendReply: Hashable, Sendable {
   public private(set) var stamp: Stamp
   public var result: Result
 
-  /// The round of the message that this answers.
+  /// The heartbeat round of the corresponding request.
   public var round: UInt64 { stamp.round }
 
-  /// The sender's incarnation. Answers of an earlier one are ignored.
+  /// The sender's incarnation. The leader ignores responses from earlier incarnations.
   public var incarnation: UInt64 { stamp.incarnation }
   public var lost: DataLoss { stamp.lost }
 }
@@ -166,39 +173,40 @@ extension AppendReply {
   }
 }
 
-/// A piece of a snapshot (section 7). The piece is empty in a heartbeat during a transfer.
+/// A request that carries one chunk of a snapshot (section 7). A heartbeat during a transfer has an empty chunk.
 public struct InstallSnapshot: Hashable, Sendable {
   public var term: Term
   public private(set) var stamp: Stamp
   public var name: Snapshot.Name
-  /// The position of the piece within the content.
+  /// The byte offset of the chunk in the snapshot.
   public var offset: UInt64
-  public var piece: [UInt8]
+  public var chunk: [UInt8]
 
-  /// The leader's current round.
+  /// The leader's current heartbeat round.
   public var round: UInt64 { stamp.round }
 }
 
 extension InstallSnapshot {
-  public init(term: Term, round: UInt64, name: Snapshot.Name, offset: UInt64, piece: [UInt8]) {
-    self.init(term: term, stamp: Stamp(round: round, incarnation: 0), name: name, offset: offset, piece: piece)
+  public init(term: Term, round: UInt64, name: Snapshot.Name, offset: UInt64, chunk: [UInt8]) {
+    self.init(term: term, stamp: Stamp(round: round, incarnation: 0), name: name, offset: offset, chunk: chunk)
   }
 }
 
-/// How much of a snapshot the sender has. Once the snapshot is installed, the follower sends an AppendReply instead.
+/// Reports how much of a snapshot a follower received. After installing it, the follower sends an AppendReply
+/// instead.
 public struct SnapshotReply: Hashable, Sendable {
   public enum Result: Hashable, Sendable {
-    /// The follower has this many bytes from the beginning.
+    /// The follower received the snapshot up to this byte offset.
     case holds(UInt64)
-    /// The snapshot is damaged or too large. The leader must begin again.
+    /// The snapshot is corrupt or too large. The leader must restart the transfer.
     case refused
-    /// The sender's term is out of date.
+    /// The request's term is out of date.
     case stale
   }
 
   public var term: Term
   public private(set) var stamp: Stamp
-  /// The last index of the snapshot.
+  /// The index of the last log entry that the snapshot covers.
   public var lastIndex: LogIndex
   public var result: Result
 
@@ -214,7 +222,7 @@ extension SnapshotReply {
   }
 }
 
-/// Asks the receiver to campaign at once, for a leadership transfer (dissertation, 3.10).
+/// Tells the receiver to start an election immediately, for a leadership transfer (dissertation, 3.10).
 public struct TimeoutNow: Hashable, Sendable {
   public var term: Term
 

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
-/// One server of a Raft group, after "In Search of an Understandable Consensus Algorithm (Extended Version)",
-/// Ongaro and Ousterhout, 2014; section numbers are that paper's. "Dissertation" is Ongaro's "Consensus: Bridging
-/// Theory and Practice", 2014.
+/// One server of a Raft group, based on "In Search of an Understandable Consensus Algorithm (Extended Version)"
+/// (Ongaro and Ousterhout, 2014). Section numbers refer to that paper. "Dissertation" refers to Ongaro's
+/// "Consensus: Bridging Theory and Practice" (2014).
 ///
 /// A pure state machine: each method handles one event and appends actions. Methods that depend on time are given the
 /// server's monotonic clock. The caller carries out the actions in order, reports completed writes, and fires the
@@ -14,14 +14,14 @@ public struct Raft: Hashable, Sendable {
   public private(set) var members: [NodeID]
   public let rules: Rules
   private(set) var quorum: Quorum
-  /// This server's index in `members`; nil if it is no member.
+  /// This server's index in `members`, or nil if it is not a member.
   private(set) var position: Int?
   private(set) var isOnlyVoter = false
-  /// Whether a membership change is in progress, or this server is no voter.
+  /// Whether a membership change is in progress or this server is not a voter.
   private(set) var isChanging = false
   var configurations: Configurations
 
-  /// This server's incarnation: how often it has started, this time included.
+  /// The number of times this server has started, including the current start.
   let incarnation: UInt64
   public internal(set) var state: HardState
   public internal(set) var log: Log
@@ -34,55 +34,59 @@ public struct Raft: Hashable, Sendable {
   /// When the election timer was last reset: by a message from the leader, by a granted vote, or by this server's own
   /// campaign.
   public internal(set) var electionTimerResetAt = Instant.zero
-  /// When this server last heard from a leader. With leader stickiness, every start but the first counts as contact
-  /// with a leader, because the server may have acknowledged one before it restarted.
-  var leaderHeard: Instant?
+  /// When this server last heard from a leader. If leader stickiness is enabled, a restart also counts as contact,
+  /// because the server may have acknowledged a leader just before it restarted.
+  var lastLeaderContact: Instant?
   var tally: VoteTally
-  /// Consecutive elections in which at least half of the other members rejected this server.
-  var refusals: UInt8 = 0
-  /// The leader's view of each member, in the order of `members`. Its own `match` is what is durable on its disk.
+  /// The number of consecutive elections in which at least half of the other members rejected this server.
+  var rejections: UInt8 = 0
+  /// The replication state of each member, in the order of `members`. For the leader itself, `match` is the last
+  /// index that is durable on its disk.
   public internal(set) var progress: ContiguousArray<Progress> = []
-  /// Snapshots that the leader is sending, one for each follower in snapshot mode. Kept apart because there is rarely
-  /// one.
-  var transfers: ContiguousArray<Transfer> = []
-  /// Bytes of uncommitted commands in the leader's log.
+  /// Outgoing snapshot transfers, one per follower in snapshot mode. Stored outside `progress` because they are
+  /// rare.
+  var transfers: ContiguousArray<SnapshotTransfer> = []
+  /// The total size in bytes of the uncommitted commands in the leader's log.
   var bytesUncommitted = 0
   var writes = Writes()
   var leftoverRecords: LeftoverRecords
-  /// The state must be stored again when the server starts.
+  /// Whether the hard state must be rewritten when the server starts.
   private var mustSaveState: Bool
   var isStoringLoss = false
   /// A snapshot that is being received from the leader.
   var incoming: Boxed<IncomingSnapshot>?
-  /// Once entries up to this index are durable, the server has recovered what it lost.
+  /// The log index that marks the end of recovery from data loss. The server has recovered its lost entries once
+  /// its log is durable up to this index.
   var repairGoal: LogIndex?
   var reads: Reads
   var leadershipTransfer: LeadershipTransfer?
-  /// The leader has asked another server to campaign. That server may be elected at any time, so the lease no longer
-  /// holds.
+  /// Whether the leader told another server to campaign. That server may be elected at any time, which invalidates
+  /// the lease.
   var hasGivenUpLease = false
-  /// Where the leader's log ended at most one minimum election timeout ago, and when. A learner that has this much of
-  /// the log has caught up (dissertation, 4.2.1).
+  /// The leader's last log index at the time `lastRoundAt`, which is at most one minimum election timeout ago. A
+  /// learner counts as caught up once it reaches this index (Raft dissertation, 4.2.1).
   var lastRoundEnd: LogIndex = 0
   var lastRoundAt = Instant.zero
   /// Whether the caller must call `replicate`.
   public internal(set) var mustReplicate = false
-  /// The entries that were sent last. Most followers are sent the same ones.
+  /// The most recently sent log entries. They are cached because most followers need the same entries.
   var lastSlice = Slice()
 
   public var term: Term { state.term }
 
+  /// Creates a server, optionally from state that was recovered from disk.
+  ///
   /// - Parameters:
-  ///   - members: the first voters of the group, in any order, without repeats; empty for a server that will be added
-  ///     to a group later.
+  ///   - members: the group's initial voters, in any order and without duplicates; empty for a server that will
+  ///     join a group later.
   ///   - state, snapshot, entries: what was recovered from disk. The entries follow the snapshot, or overlap with it
   ///     and agree with it.
   ///   - first: the index of the first entry, or of the next one if there are none.
   ///   - lacksCopy: whether only one of the two copies on the disk has `state`.
   ///   - hasLeftoverRecords: whether there are more records on disk after the entries.
-  ///   - lost: what recovery found missing that the server may have acknowledged; `state` may record a greater loss.
-  ///   - incarnations: how often the server has started before, with this disk or another.
-  /// - Precondition: the above, and `incarnations` below 2²².
+  ///   - lost: the data loss that recovery detected; `state` may record a greater loss.
+  ///   - incarnations: the number of times the server started before, with this disk or another.
+  /// - Precondition: the parameters meet these requirements, and `incarnations` is below 2²².
   public init(
     id: NodeID, members: [NodeID], rules: Rules = .standard, state: HardState = HardState(),
     lacksCopy: Bool = false, snapshot: Snapshot? = nil, from first: LogIndex = 1,
@@ -90,7 +94,7 @@ public struct Raft: Hashable, Sendable {
     incarnations: UInt64 = 0
   ) {
     let initial = Configuration(voters: members)
-    precondition(zip(initial.voters, initial.voters.dropFirst()).allSatisfy { $0 < $1 }, "no member is named twice")
+    precondition(zip(initial.voters, initial.voters.dropFirst()).allSatisfy { $0 < $1 }, "duplicate member")
     self.id = id
     self.rules = rules
     configurations = Configurations(initial: initial)
@@ -103,7 +107,7 @@ public struct Raft: Hashable, Sendable {
     commit = snapshot?.lastIndex ?? 0
     reads = Reads(incarnations: incarnations)
     incarnation = incarnations + 1
-    leftoverRecords = found.isUnfit ? .all : hasLeftoverRecords ? .afterLog : .none
+    leftoverRecords = found.isUnusable ? .all : hasLeftoverRecords ? .afterLog : .none
     mustSaveState = lacksCopy
     let lost = found.hasHole && lost == .nothing ? .entries : lost
     self.state = state
@@ -121,9 +125,9 @@ public struct Raft: Hashable, Sendable {
 
   // MARK: Events
 
-  /// The server starts.
+  /// Starts the server: sets the election timer and issues the writes that recovery requires.
   public mutating func start(at now: Instant, _ actions: inout Outbox<Action>) {
-    leaderHeard = rules.leaderStickiness && incarnation > 1 ? now : nil
+    lastLeaderContact = rules.leaderStickiness && incarnation > 1 ? now : nil
     setElectionTimer(now, &actions)
     if mustSaveState { save(&actions) }
     mustSaveState = false
@@ -131,16 +135,17 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// The election timer has expired: no message from a leader, no vote granted and no leader elected (section 5.2).
+  /// Handles an election timeout, which expires if the server neither heard from a leader, granted a vote nor won
+  /// an election (section 5.2).
   public mutating func electionTimerFired(at now: Instant, _ actions: inout Outbox<Action>) {
     guard role != .leader else { return }
     guard mayVote, mayCampaign else {
-      // It must not refer clients to a leader that it does not hear itself.
+      // Do not redirect clients to a leader that this server no longer hears from.
       becomeFollower(term: term, leader: nil, now, &actions)
       setElectionTimer(now, &actions)
       return
     }
-    if rules.backsOff { countRefusals() }
+    if rules.backsOff { countRejections() }
     if rules.preVote { startPreVote(now, &actions) } else { campaign(now, &actions) }
     flush(&actions)
   }
@@ -154,7 +159,7 @@ public struct Raft: Hashable, Sendable {
       return
     }
     for peer in peers { progress[peer].beginRound() }
-    for place in transfers.indices { transfers[place].beginRound() }
+    for index in transfers.indices { transfers[index].beginRound() }
     beginRound(now, &actions)
     actions.append(.setHeartbeatTimer)
     if let leadershipTransfer, now - leadershipTransfer.since >= rules.timing.minElectionTimeout {
@@ -169,7 +174,7 @@ public struct Raft: Hashable, Sendable {
   }
 
   /// Appends a command to the leader's log. The caller must call `replicate` afterwards, which stores and sends the
-  /// entry. Commands that are proposed before one call travel together.
+  /// entry. All commands proposed before that call are sent as one batch.
   public mutating func propose(_ command: [UInt8], _ actions: inout Outbox<Action>) -> Proposal {
     guard role == .leader, leadershipTransfer == nil else { return .notLeader }
     guard rules.replicates else { return .overloaded }
@@ -183,7 +188,7 @@ public struct Raft: Hashable, Sendable {
     return .accepted(log.lastIndex)
   }
 
-  /// Stores and sends everything that was proposed or requested since the last call.
+  /// Stores and sends the entries proposed since the last call, and starts confirming any new reads.
   public mutating func replicate(at now: Instant, _ actions: inout Outbox<Action>) {
     mustReplicate = false
     if role == .leader {
@@ -198,7 +203,7 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// All writes up to this one are durable.
+  /// Notifies the server that all writes up to `number` are durable.
   public mutating func writeCompleted(_ number: WriteNumber, at now: Instant, _ actions: inout Outbox<Action>) {
     if let write = writes.complete(number) {
       if let snapshot = write.snapshot { snapshotStored(snapshot, now, &actions) }
@@ -222,24 +227,24 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// The connection to `peer` was lost, and every message in flight with it. The leader probes the follower's log once
-  /// with the next proposal, and otherwise resends with the next heartbeat. Resending at once would repeat as fast as a
-  /// dead host refuses connections.
+  /// Handles the loss of the connection to `peer`, along with all in-flight messages. The leader probes the
+  /// follower once on the next proposal, and otherwise resends on the next heartbeat. It does not resend
+  /// immediately, because that would cause a busy loop if the peer keeps refusing connections.
   public mutating func connectionLost(to peer: NodeID) {
     guard role == .leader, let peer = position(of: peer) else { return }
     progress[peer].connectionLost()
-    if let place = transfer(to: peer) { transfers[place].connectionLost() }
+    if let index = transfer(to: peer) { transfers[index].connectionLost() }
   }
 
-  /// `peer` could not decode a message, and will be sent an older version from now on. Since it is reachable, the
-  /// request is repeated at once.
+  /// Called when `peer` rejects a message's wire version. Later messages to the peer use an older version. The
+  /// rejection shows that the peer is reachable, so the request is resent immediately.
   public mutating func versionRefused(by peer: NodeID, _ actions: inout Outbox<Action>) {
     switch role {
     case .leader:
-      guard let place = position(of: peer) else { return }
-      progress[place].forgetInFlight()
-      if let transfer = transfer(to: place) { transfers[transfer].forgetInFlight() }
-      sendEntries(to: place, evenIfEmpty: false, &actions)
+      guard let memberIndex = position(of: peer) else { return }
+      progress[memberIndex].forgetInFlight()
+      if let transfer = transfer(to: memberIndex) { transfers[transfer].forgetInFlight() }
+      sendEntries(to: memberIndex, evenIfEmpty: false, &actions)
     case .candidate, .preCandidate: repeatVoteRequest(to: peer, &actions)
     case .follower: break
     }
@@ -288,7 +293,7 @@ public struct Raft: Hashable, Sendable {
     return members.indices.lazy.filter { $0 != own }
   }
 
-  /// The active configuration has changed. State that is indexed by member moves to the new indices.
+  /// Makes `configuration` active, and moves per-member state to the new member indices.
   mutating func activate(_ configuration: Configuration) {
     let before = members
     members = configuration.members
@@ -306,9 +311,9 @@ public struct Raft: Hashable, Sendable {
       })
     transfers = ContiguousArray(
       transfers.compactMap { transfer in
-        guard let place = position(of: before[transfer.peer]) else { return nil }
+        guard let memberIndex = position(of: before[transfer.peer]) else { return nil }
         var moved = transfer
-        moved.peer = place
+        moved.peer = memberIndex
         return moved
       })
   }
@@ -356,8 +361,8 @@ public struct Raft: Hashable, Sendable {
     writes.isDirty = true
   }
 
-  /// Ends a step with a sync of everything that was stored since the last one. Only one sync is in flight at a time, so
-  /// that a slow disk makes writes larger instead of queueing them.
+  /// Ends a step by syncing everything that was stored since the previous sync. Only one sync is in flight at a
+  /// time, so a slow disk leads to larger batches rather than a queue of syncs.
   mutating func flush(_ actions: inout Outbox<Action>) {
     guard writes.isDirty, writes.underWay == nil else { return }
     actions.append(

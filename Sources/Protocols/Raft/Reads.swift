@@ -1,38 +1,39 @@
 import FaultlinePrimitives
 
-/// Reads that wait for confirmation, and the rounds of messages that confirm them.
+/// Tracks pending linearizable reads and the heartbeat rounds that confirm them.
 struct Reads: Hashable, Sendable {
-  /// Reads that are confirmed by the same round.
+  /// A batch of reads that wait for the same heartbeat round.
   struct Waiting: Hashable, Sendable {
     var ticket: ReadTicket
     let round: UInt64
-    /// The follower that requested them; nil for this server's own reads.
+    /// The follower that requested the reads, or nil for this server's own reads.
     let origin: NodeID?
   }
 
-  /// Ascending across restarts, so that an answer to a read from before a restart cannot confirm a later one.
+  /// The last issued ticket. Tickets increase across restarts, so a response from before a restart cannot confirm a
+  /// later read.
   private(set) var issued: ReadTicket
-  /// This server's reads up to this one are finished: confirmed or failed.
+  /// The ticket of the last local read that was confirmed or failed.
   var finished: ReadTicket
-  /// This server's reads up to this one were forwarded to the leader.
+  /// The ticket of the last local read that was forwarded to the leader.
   var forwarded: ReadTicket
-  /// The latest round. Numbers are never reused, not even in another term.
+  /// The number of the latest heartbeat round. Round numbers are never reused, even across terms.
   private(set) var round: UInt64 = 0
-  /// Whether a read waits for a round that has not begun.
+  /// Whether a read is waiting for a heartbeat round that has not started yet.
   private(set) var wantsRound = false
-  /// In order of rounds.
+  /// The unconfirmed reads, ordered by heartbeat round.
   var waiting: ContiguousArray<Waiting> = []
-  /// When the latest rounds began. The last element belongs to `round`.
+  /// The start times of the most recent heartbeat rounds. The last element belongs to `round`.
   private(set) var begun: ContiguousArray<Instant> = []
 
   init(incarnations: UInt64) {
-    precondition(incarnations < 1 << 32, "a server lives fewer than 2³² times")
+    precondition(incarnations < 1 << 32, "the incarnation count must be below 2³²")
     issued = incarnations << 32
     finished = issued
     forwarded = issued
   }
 
-  /// The number of this server's waiting reads.
+  /// The number of pending local reads.
   var open: Int { Int(issued - finished) }
 
   /// Clears all state when a server becomes the leader or steps down.
@@ -50,10 +51,10 @@ struct Reads: Hashable, Sendable {
     begun.append(now)
   }
 
-  /// When a round began; nil for old rounds.
+  /// Returns the start time of a heartbeat round, or nil if the round is too old to be tracked.
   func beginning(of number: UInt64) -> Instant? {
-    let place = begun.count - 1 - Int(round - number)
-    return place >= 0 && place < begun.count ? begun[place] : nil
+    let offset = begun.count - 1 - Int(round - number)
+    return offset >= 0 && offset < begun.count ? begun[offset] : nil
   }
 
   mutating func issue() -> ReadTicket {
@@ -61,7 +62,7 @@ struct Reads: Hashable, Sendable {
     return issued
   }
 
-  /// Adds a read that waits for the next round, because the current one may have begun before the read.
+  /// Queues a read for the next heartbeat round, because the current round may have started before the read.
   mutating func wait(_ ticket: ReadTicket, origin: NodeID?) {
     wantsRound = true
     if let last = waiting.last, last.round == round + 1, last.origin == origin {

@@ -1,4 +1,5 @@
-/// The terms of a log's entries as runs of equal terms. Even a log of millions of entries has few of them.
+/// The terms of a log's entries, run-length encoded. Terms change rarely, so the encoding is small even for
+/// millions of entries.
 public struct TermRuns: Hashable, Sendable {
   public struct Run: Hashable, Sendable {
     public let term: Term
@@ -9,13 +10,15 @@ public struct TermRuns: Hashable, Sendable {
 
   public init() {}
 
-  /// The terms of a log that continues after an entry at `base` with this term.
+  /// Creates the term history of a compacted log whose last compacted entry has index `base` and the given term.
   public init(base: LogIndex, term: Term) { if base > 0 { runs = [Run(term: term, first: base)] } }
 
   /// The term of the last entry; 0 if there is none.
   public var lastTerm: Term { runs.last?.term ?? 0 }
 
-  /// - Precondition: `index` follows the last one.
+  /// Records the term of a newly appended entry.
+  ///
+  /// - Precondition: `index` follows the last appended index.
   public mutating func append(_ term: Term, at index: LogIndex) {
     if runs.isEmpty || term != lastTerm { runs.append(Run(term: term, first: index)) }
   }
@@ -25,25 +28,25 @@ public struct TermRuns: Hashable, Sendable {
     while let run = runs.last, run.first > index { runs.removeLast() }
   }
 
-  /// Removes the entries before `index`. The term at `index` is still known.
+  /// Discards the terms of the entries before `index`. The term of the entry at `index` is kept.
   public mutating func forget(before index: LogIndex) {
     guard index > 0, !runs.isEmpty else { return }
-    let kept = place(of: index)
+    let kept = runIndex(of: index)
     if kept > 0 { runs.removeFirst(kept) }
   }
 
-  /// The position of the run with the entry at `index`. Searches from the end, because recent entries are requested
-  /// most.
+  /// Returns the position in `runs` of the run that contains `index`. Searches from the end, because most lookups
+  /// are for recent entries.
   ///
   /// - Precondition: there is an entry at `index`.
-  public func place(of index: LogIndex) -> Int {
-    var place = runs.count - 1
-    while runs[place].first > index { place -= 1 }
-    return place
+  public func runIndex(of index: LogIndex) -> Int {
+    var runIndex = runs.count - 1
+    while runs[runIndex].first > index { runIndex -= 1 }
+    return runIndex
   }
 
   /// The term at `index`; 0 at index 0.
   ///
-  /// - Precondition: as for `place`.
-  public func term(at index: LogIndex) -> Term { index == 0 ? 0 : runs[place(of: index)].term }
+  /// - Precondition: `index` is 0, or there is an entry at `index`.
+  public func term(at index: LogIndex) -> Term { index == 0 ? 0 : runs[runIndex(of: index)].term }
 }

@@ -3,19 +3,22 @@ import FaultlinePrimitives
 /// Random points, uniformly distributed over a square, and the links of a random geometric graph over them (Gilbert,
 /// "Random plane networks", 1961). Uses only integers.
 struct RandomPlane {
-  /// The side length of the square. The sum of two squared lengths fits into 64 bits.
+  /// The side length of the square in which points are placed. It is small enough that the squared distance between
+  /// any two points fits in 64 bits.
   private static let side: UInt64 = 1 << 31
 
   private struct Point {
     let x, y: UInt64
 
     func squaredDistance(to other: Point) -> UInt64 {
-      let (dx, dy) = (x > other.x ? x - other.x : other.x - x, y > other.y ? y - other.y : other.y - y)
+      let dx = x > other.x ? x - other.x : other.x - x
+      let dy = y > other.y ? y - other.y : other.y - y
       return dx * dx + dy * dy
     }
   }
 
-  /// Two points and their distance, in the order in which points are linked.
+  /// Two points and the square of the distance between them. The sort order of pairs determines the order in which
+  /// links are created.
   private struct Pair: Comparable {
     let squaredLength: UInt64
     let first, second: UInt32
@@ -37,23 +40,24 @@ struct RandomPlane {
       })
   }
 
-  /// The `wished` closest pairs, and then the closest pairs that connect two components, until the graph is connected.
+  /// Returns edges for the `targetCount` closest pairs, plus the shortest edges needed to make the graph connected.
   ///
-  /// - Parameter wished: the number of links, at most the number of pairs. Connecting the components may add more.
-  func edges(wished: Int) -> [Edge] {
+  /// - Parameter targetCount: the number of links, at most the number of pairs. Connecting the components may add
+  ///   more.
+  func edges(targetCount: Int) -> [Edge] {
     // Chooses the width of a cell so that enough pairs are at most that far apart. A circle with this radius contains
     // about π times as many points as a cell. This gives about n² · π / (2 · m) such pairs for m cells in the square.
-    var cells = max(1, Self.squareRoot(points.count * points.count / max(wished, points.count)))
+    var cells = max(1, Self.squareRoot(points.count * points.count / max(targetCount, points.count)))
     var pairs = self.pairs(cells: cells) { _, _ in true }
-    while pairs.count < wished {
+    while pairs.count < targetCount {
       cells = cells * 3 / 4
       pairs = self.pairs(cells: cells) { _, _ in true }
     }
     pairs.sort()
     var components = Components(points.count)
-    for pair in pairs.prefix(wished) { components.join(Int(pair.first), Int(pair.second)) }
-    var taken = ContiguousArray(pairs.prefix(wished))
-    var rest = ContiguousArray(pairs.dropFirst(wished))
+    for pair in pairs.prefix(targetCount) { components.join(Int(pair.first), Int(pair.second)) }
+    var taken = ContiguousArray(pairs.prefix(targetCount))
+    var rest = ContiguousArray(pairs.dropFirst(targetCount))
     while true {
       for pair in rest where components.join(Int(pair.first), Int(pair.second)) { taken.append(pair) }
       guard components.count > 1 else { break }
@@ -62,13 +66,14 @@ struct RandomPlane {
       rest = self.pairs(cells: cells) { components.root($0) != components.root($1) }
       rest.sort()
     }
-    let radius = wished == 0 ? 0 : taken[wished - 1].squaredLength
+    let radius = targetCount == 0 ? 0 : taken[targetCount - 1].squaredLength
     return taken.map { pair in
       Edge(NodeID(pair.first), NodeID(pair.second), cost: Self.cost(pair.squaredLength, squaredRadius: radius))
     }
   }
 
-  /// The quarter of the radius in which the length lies, from 1 to 4.
+  /// Returns the link cost, from 1 to 4: the link's length divided by a quarter of the connection radius, rounded
+  /// up.
   private static func cost(_ squaredLength: UInt64, squaredRadius: UInt64) -> UInt32 {
     let sixteenth = squaredRadius / 16
     if squaredLength <= sixteenth { return squaredRadius == 0 ? 4 : 1 }
@@ -76,32 +81,34 @@ struct RandomPlane {
     return squaredLength <= 9 * sixteenth ? 3 : 4
   }
 
-  /// All pairs that are at most the width of a cell apart, or all pairs if there is only one cell.
+  /// Returns all pairs of points that are at most one grid cell width apart. If the grid has only one cell, there
+  /// is no distance limit.
   ///
   /// - Parameters:
   ///   - cells: the number of cells in each direction; at least 1.
   ///   - isWanted: whether to include a pair; called with the lower point first.
   private func pairs(cells: Int, where isWanted: (Int, Int) -> Bool) -> ContiguousArray<Pair> {
-    let longest = cells == 1 ? UInt64.max : (Self.side / UInt64(cells)) * (Self.side / UInt64(cells))
-    let place = points.map { (Self.cell($0.x, of: cells), Self.cell($0.y, of: cells)) }
+    let maxSquaredLength = cells == 1 ? UInt64.max : (Self.side / UInt64(cells)) * (Self.side / UInt64(cells))
+    let cellPositions = points.map { (Self.cell($0.x, of: cells), Self.cell($0.y, of: cells)) }
     // The points sorted by cell, in ascending order within each cell.
     var offsets = ContiguousArray(repeating: 0, count: cells * cells + 1)
-    for (column, row) in place { offsets[row * cells + column + 1] += 1 }
+    for (column, row) in cellPositions { offsets[row * cells + column + 1] += 1 }
     for cell in 0..<(cells * cells) { offsets[cell + 1] += offsets[cell] }
     var order = ContiguousArray(repeating: 0, count: points.count)
     var filled = offsets
-    for (number, (column, row)) in place.enumerated() {
+    for (number, (column, row)) in cellPositions.enumerated() {
       order[filled[row * cells + column]] = number
       filled[row * cells + column] += 1
     }
     var found: ContiguousArray<Pair> = []
-    for (number, (column, row)) in place.enumerated() {
+    for (number, (column, row)) in cellPositions.enumerated() {
       for near in max(0, row - 1)...min(cells - 1, row + 1) {
         // The points of neighboring cells in a row are consecutive in `order`.
-        let (from, to) = (near * cells + max(0, column - 1), near * cells + min(cells - 1, column + 1))
+        let from = near * cells + max(0, column - 1)
+        let to = near * cells + min(cells - 1, column + 1)
         for other in order[offsets[from]..<offsets[to + 1]] where other > number {
           let squaredLength = points[number].squaredDistance(to: points[other])
-          guard squaredLength <= longest, isWanted(number, other) else { continue }
+          guard squaredLength <= maxSquaredLength, isWanted(number, other) else { continue }
           found.append(Pair(squaredLength: squaredLength, first: UInt32(number), second: UInt32(other)))
         }
       }
@@ -117,7 +124,8 @@ struct RandomPlane {
   }
 }
 
-/// The connected components of the points (union-find with the lower root as the parent, and path halving).
+/// A union-find structure that tracks the connected components of the graph. It uses path halving, and a union
+/// makes the lower-numbered root the parent.
 private struct Components {
   private var parents: ContiguousArray<Int>
   private(set) var count: Int
@@ -136,7 +144,8 @@ private struct Components {
   /// Connects two points. Returns whether they were in different components.
   @discardableResult
   mutating func join(_ first: Int, _ second: Int) -> Bool {
-    let (one, other) = (flatRoot(first), flatRoot(second))
+    let one = flatRoot(first)
+    let other = flatRoot(second)
     guard one != other else { return false }
     parents[max(one, other)] = min(one, other)
     count -= 1

@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// One direction of a link that does not cost 1; the cost is 0 if the link is down.
+/// A directed link in a full mesh whose cost differs from the default of 1. A cost of 0 means that the link is
+/// down.
 struct LinkException: Comparable {
   let from, to, cost: UInt16
 
@@ -13,11 +14,14 @@ struct LinkException: Comparable {
 }
 
 extension ShortestPaths {
-  /// Dijkstra's algorithm for a full mesh in which all links cost 1, with exceptions. A node is final once a settled
-  /// node has a link of cost 1 to it: nodes that are settled later are not closer, so their links need not be checked.
+  /// Runs Dijkstra's algorithm on a full mesh in which every link costs 1 unless it is listed in `exceptions`.
   ///
-  /// - Parameter exceptions: in ascending order. If there are several for one link, the first one counts.
-  /// - Complexity: O(n log n + n · d), if the source has no link of cost 1 to d nodes.
+  /// A node's distance is final as soon as a settled node has a link of cost 1 to it. Nodes that are settled later
+  /// are no closer to the source, so their links to that node need not be checked.
+  ///
+  /// - Parameter exceptions: the sorted links whose cost is not 1. If a link has several entries, the first one
+  ///   applies.
+  /// - Complexity: O(n log n + n · d), where d is the number of nodes without a link of cost 1 from the source.
   init(full nodes: Int, but exceptions: ContiguousArray<LinkException>, from source: Int) {
     // The nodes to which no link of cost 1 has been found yet, in ascending order.
     var open = ContiguousArray((0..<UInt16(nodes)).filter { $0 != source })
@@ -34,8 +38,10 @@ extension ShortestPaths {
           // later.
           level.sort { (search.hops[Int($0)], $0) < (search.hops[Int($1)], $1) }
           for node in level where !open.isEmpty {
-            let (distance, hop) = (search.distances[Int(node)], search.hops[Int(node)])
-            var (next, kept) = (exceptions.indices.partitioningIndex { exceptions[$0].from >= node }, 0)
+            let distance = search.distances[Int(node)]
+            let hop = search.hops[Int(node)]
+            var next = exceptions.indices.partitioningIndex { exceptions[$0].from >= node }
+            var kept = 0
             for other in open {
               while next < exceptions.count, exceptions[next].isBefore(node, other) { next += 1 }
               let isException = next < exceptions.count && exceptions[next].joins(node, other)

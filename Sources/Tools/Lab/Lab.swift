@@ -1,6 +1,6 @@
 import ArgumentParser
-import Faultline
-import FaultlineCommand
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineIncludedPrograms
 
 /// The command line of `faultline-lab`.
@@ -10,13 +10,15 @@ import FaultlineIncludedPrograms
     abstract: "Test and measure Faultline itself. These commands are for its maintainers.",
     version: Version.text,
     subcommands: [
-      DigestsCommand.self, MutantsCommand.self, YardsticksCommand.self, RaftScriptCommand.self, BenchCommand.self,
+      DigestsCommand.self, MutantsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self,
+      BenchCommand.self,
     ])
 
   static func main() async {
     IncludedPrograms.add()
+    Deprecations.warnAboutKeys()
     do {
-      var command = try await asyncParseAsRoot(nil)
+      var command = try await asyncParseAsRoot(Deprecations.currentArguments())
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       exit(withError: ExitCode.reporting(error) ?? error)

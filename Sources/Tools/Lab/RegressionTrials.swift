@@ -1,74 +1,75 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineMutants
 import FaultlinePrimitives
 import FaultlineSystem
 import Foundation
 
-/// Tests whether the mutants still fail their regressions.
+/// Checks that each mutant still fails its regression scenarios.
 struct RegressionTrials {
-  /// A regression, and its scenario's own seed.
-  typealias Kept = (regression: Regression, firstSeed: UInt64)
+  /// A regression scenario and the seed that its file specifies.
+  typealias StoredRegression = (regression: Regression, firstSeed: UInt64)
 
   let core: String
   let log: String
   private(set) var count = 0
-  private(set) var complaints: [String] = []
+  private(set) var problems: [String] = []
 
-  /// The regressions that are stored in the package, by mutant.
+  /// Returns the regression scenarios stored in the package, keyed by mutant name.
   ///
-  /// - Throws: `ExitCode` 65, after error messages, if a file is no scenario or is not named after a mutant and a
-  ///   check.
-  static func kept(in home: String) throws -> [String: [Kept]] {
+  /// - Throws: `ExitCode` 65 if a file is not a valid scenario, or if its name does not identify a mutant and a
+  ///   check. The errors are printed first.
+  static func stored(in home: String) throws -> [String: [StoredRegression]] {
     guard let paths = ScenarioFiles.yamlFiles(in: "\(home)/scenarios/regressions") else { return [:] }
-    var kept: [String: [Kept]] = [:]
-    var isSound = true
+    var stored: [String: [StoredRegression]] = [:]
+    var allNamesAreValid = true
     for file in try ScenarioFiles.read(paths) {
       guard let regression = Regression(path: file.path) else {
-        Terminal.complain("\(file.path): found this name; expected one such as D01-election-safety-2.yaml")
-        isSound = false
+        Terminal.logError(
+          "\(file.path): found an invalid file name; expected one such as D01-election-safety-2.yaml")
+        allNamesAreValid = false
         continue
       }
-      kept[regression.mutant, default: []].append((regression, file.scenario.seed))
+      stored[regression.mutant, default: []].append((regression, file.scenario.seed))
     }
-    if !isSound { throw ExitCode.badInput }
-    return kept
+    if !allNamesAreValid { throw ExitCode.badInput }
+    return stored
   }
 
-  /// Tests the regressions of one mutant. Reports immediately those that the mutant passes, or that the program without
-  /// the defect fails.
-  mutating func carryOut(
-    _ regressions: [Kept], of mutant: Mutant, on executable: String,
-    tell: (String) -> Void
+  /// Runs one mutant's regression scenarios. Logs an error for each scenario that passes on the mutant or fails on
+  /// the unmodified program.
+  mutating func execute(
+    _ regressions: [StoredRegression], of mutant: Mutant, on executable: String,
+    logProgress: (String) -> Void
   ) throws {
     guard !regressions.isEmpty else { return }
     let start = ContinuousClock.now
-    let before = complaints.count
+    let before = problems.count
     for (regression, firstSeed) in regressions where !Interruption.isRequested {
       count += 1
       do {
-        let complaint = try regression.complaint(executable, core: core, firstSeed: firstSeed, log: log) {
+        let problem = try regression.problem(executable, core: core, firstSeed: firstSeed, log: log) {
           Interruption.isRequested
         }
-        guard let complaint else { continue }
-        Terminal.complain(complaint)
-        complaints.append(complaint)
+        guard let problem else { continue }
+        Terminal.logError(problem)
+        problems.append(problem)
       } catch {
         throw CommandError(.internalError, "\(error)")
       }
     }
     guard !Interruption.isRequested else { return }
-    let failing = regressions.count - (complaints.count - before)
+    let failing = regressions.count - (problems.count - before)
     let time = HumanFormat.duration(start.elapsed.count)
-    tell(
+    logProgress(
       "\(mutant.id): fails \(failing) of \(HumanFormat.count(UInt64(regressions.count), "regression")), in \(time)\n"
     )
   }
 
-  /// “24 of 24 regressions fail on their mutants, and pass on the core”.
+  /// A one-line summary of how many regression scenarios fail on their mutants and pass on the unmodified program.
   var sentence: String {
-    let sound = count - complaints.count
+    let passedCount = count - problems.count
     return
-      "\(sound) of \(HumanFormat.count(UInt64(count), "regression")) fail on their mutants, and pass on the core"
+      "\(passedCount) of \(HumanFormat.count(UInt64(count), "regression scenario")) fail only on their mutants"
   }
 }

@@ -2,12 +2,12 @@ import FaultlineExperiments
 import FaultlineSystem
 import Foundation
 
-/// A known defect, as a patch that introduces it into the program: a description, its source and the change.
+/// A known defect for mutation testing: the patch that introduces it, with a description and its origin.
 package struct Mutant: Sendable {
   package enum Kind: String, Hashable, Sendable, CaseIterable {
     /// The cluster violates a safety property.
     case safety
-    /// Safety always holds, but the cluster stalls or churns.
+    /// The defect never violates safety, but makes the cluster stall or become unstable.
     case liveness
     /// Two runs with the same seed differ.
     case nondeterminism
@@ -35,15 +35,18 @@ package struct Mutant: Sendable {
     self.kind = kind
     sentence = header["sentence"] ?? ""
     source = header["source"] ?? ""
-    (fault, oracle) = (header["fault"], header["oracle"])
-    (self.path, self.text) = (path, text)
+    fault = header["fault"]
+    oracle = header["oracle"]
+    self.path = path
+    self.text = text
   }
 
-  /// Reads a patch.
+  /// Parses a mutant from the text of its patch file.
   ///
-  /// - Parameter path: `…/<id>.patch`.
+  /// - Parameter path: the path of the patch file, whose name must be `<id>.patch`.
   package init(_ text: String, path: String) throws(MutantError) {
-    let (required, optional) = (["id", "sentence", "source", "kind"], ["fault", "oracle"])
+    let required = ["id", "sentence", "source", "kind"]
+    let optional = ["fault", "oracle"]
     var header: [String: String] = [:]
     for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()
     where !line.isEmpty {
@@ -52,7 +55,8 @@ package struct Mutant: Sendable {
       guard (required + optional).contains(key), line.dropFirst(key.count).hasPrefix(": "), header[key] == nil
       else {
         let keys = (required + optional).joined(separator: ", ")
-        throw MutantError("\(path):\(index + 1): found '\(line)'; expected one of \(keys), each once and with ': '")
+        throw MutantError(
+          "\(path):\(index + 1): found '\(line)'; expected 'key: value' with an unused key from \(keys)")
       }
       header[key] = String(line.dropFirst(key.count + 2))
     }
@@ -60,7 +64,7 @@ package struct Mutant: Sendable {
       throw MutantError("\(path): found no '\(missing)'; expected a line '\(missing): …' before the diff")
     }
     guard let id = header["id"], path.hasSuffix("/\(id).patch") else {
-      throw MutantError("\(path): found the id '\(header["id"]!)'; expected it as the file is called")
+      throw MutantError("\(path): found the id '\(header["id"]!)'; expected it to match the file name")
     }
     guard let kind = Kind(rawValue: header["kind"]!) else {
       throw MutantError(
@@ -68,11 +72,11 @@ package struct Mutant: Sendable {
     }
     self.init(id: id, kind: kind, header: header, path: path, text: text)
     guard !paths.isEmpty, paths.allSatisfy({ $0.hasPrefix("Sources/") }) else {
-      throw MutantError("\(path): found no change of a source; expected a unified diff with '+++ b/Sources/…'")
+      throw MutantError("\(path): found no change to a source file; expected a unified diff with '+++ b/Sources/…'")
     }
   }
 
-  /// The files that the patch changes, relative to the package's folder.
+  /// The files that the patch changes, relative to the package's directory.
   package var paths: [String] {
     text.split(separator: "\n").filter { $0.hasPrefix("+++ b/") }.map {
       String($0.dropFirst(6).prefix { $0 != "\t" })
@@ -81,38 +85,38 @@ package struct Mutant: Sendable {
 
   /// The sources with the patch applied by `git`.
   ///
-  /// - Throws: what `git` says if the patch does not apply.
+  /// - Throws: the error message from `git` if the patch does not apply.
   package func planted(in sources: [String: String]) throws -> [String: String] {
     // The program without a defect has no patch, and `git` rejects an empty one.
     guard !text.isEmpty else { return sources }
     let manager = FileManager.default
-    let folder = manager.temporaryDirectory.appendingPathComponent("faultline-patch-\(UUID().uuidString)")
-    defer { try? manager.removeItem(at: folder) }
+    let directory = manager.temporaryDirectory.appendingPathComponent("faultline-patch-\(UUID().uuidString)")
+    defer { try? manager.removeItem(at: directory) }
     var files = ["patch": text]
     for path in paths { files[path] = sources[path] }
     for (path, text) in files {
-      let file = folder.appendingPathComponent(path)
+      let file = directory.appendingPathComponent(path)
       try manager.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
       try Data(text.utf8).write(to: file)
     }
-    // Within a repository, `git` would apply the patch to that.
+    // Prevent `git` from applying the patch to an enclosing repository.
     let git = try ChildProcess(
-      ["/usr/bin/env", "git", "-C", folder.path, "apply", "patch"], errors: .output,
-      environment: ["GIT_CEILING_DIRECTORIES": folder.deletingLastPathComponent().path, "GIT_DIR": nil])
-    let said = git.rest()
+      ["/usr/bin/env", "git", "-C", directory.path, "apply", "patch"], errors: .output,
+      environment: ["GIT_CEILING_DIRECTORIES": directory.deletingLastPathComponent().path, "GIT_DIR": nil])
+    let toolOutput = git.rest()
     guard git.wait().status == 0 else {
-      let reason = said.prefix { $0 != "\n" }.trimmingPrefix("error: ")
-      throw MutantError("\(path): \(reason); expected a patch that applies to the sources")
+      let reason = toolOutput.prefix { $0 != "\n" }.trimmingPrefix("error: ")
+      throw MutantError("\(path): \(reason); update the patch so that it applies to the sources")
     }
     var planted = sources
     for path in paths {
-      planted[path] = try String(contentsOf: folder.appendingPathComponent(path), encoding: .utf8)
+      planted[path] = try String(contentsOf: directory.appendingPathComponent(path), encoding: .utf8)
     }
     return planted
   }
 }
 
-/// Why mutants cannot be read, built or run.
+/// An error from reading, building or running a mutant.
 package struct MutantError: Error, CustomStringConvertible {
   package let description: String
 

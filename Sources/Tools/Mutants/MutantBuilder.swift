@@ -3,10 +3,11 @@ import FaultlineSystem
 import Foundation
 import Synchronization
 
-/// Builds one mutant after another in the work tree, while earlier ones are being tested, and keeps the executables.
+/// Builds mutants sequentially in the background while earlier mutants are tested, and caches the executables.
 package final class MutantBuilder: Sendable {
-  /// The build configuration of mutants. A debug build takes only seconds, because only changed files are compiled, but
-  /// the program runs about 50 times slower. That is enough for regressions and a few seeds.
+  /// The build configuration for mutants. A debug build takes only seconds, because only changed files are
+  /// compiled, but the program runs about 50 times slower. That is still fast enough for regression scenarios and
+  /// for searches with few seeds.
   package enum Configuration: String, Sendable {
     case release, debug
 
@@ -18,7 +19,7 @@ package final class MutantBuilder: Sendable {
   }
 
   package enum Outcome: Sendable {
-    /// `seconds` is nil if the executable existed already.
+    /// The build succeeded. `seconds` is the build time, or nil if the executable was cached.
     case built(executable: String, seconds: Double?)
     case failed(String)
     case interrupted
@@ -31,6 +32,8 @@ package final class MutantBuilder: Sendable {
   private let isInterrupted: @Sendable () -> Bool
   private let outcomes = Mutex<[String: Outcome]>([:])
 
+  /// Creates a builder that compiles mutants in `tree`.
+  ///
   /// - Parameter swift: the path of the toolchain's `swift`.
   package init(
     _ tree: WorkTree, sources: [String: String], swift: String, configuration: Configuration = .release,
@@ -45,11 +48,11 @@ package final class MutantBuilder: Sendable {
 
   /// The path of the toolchain's `swift`; nil if there is none on the PATH.
   package static func toolchain() -> String? {
-    let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
-    return folders.map { "\($0)/swift" }.first { FileManager.default.isExecutableFile(atPath: $0) }
+    let directories = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
+    return directories.map { "\($0)/swift" }.first { FileManager.default.isExecutableFile(atPath: $0) }
   }
 
-  /// Starts to build the mutants in this order, on a thread of its own.
+  /// Starts building the mutants in order on a background thread.
   package func start(_ mutants: [Mutant]) {
     Thread.detachNewThread { [self] in
       for mutant in mutants {
@@ -59,7 +62,7 @@ package final class MutantBuilder: Sendable {
     }
   }
 
-  /// Waits until a mutant is built. It must be one that was passed to `start`.
+  /// Blocks until a mutant's build finishes, and returns the outcome. The mutant must have been passed to `start`.
   package func outcome(for id: String) -> Outcome {
     while true {
       if let outcome = outcomes.withLock({ $0[id] }) { return outcome }
@@ -73,34 +76,36 @@ package final class MutantBuilder: Sendable {
     let manager = FileManager.default
     if manager.isExecutableFile(atPath: executable) { return .built(executable: executable, seconds: nil) }
     let start = ContinuousClock.now
-    let log = "\(tree.folder)/\(mutant.id).log"
+    let log = "\(tree.directory)/\(mutant.id).log"
     do {
       try tree.settle(on: try mutant.planted(in: sources))
-      try manager.createDirectory(atPath: "\(tree.folder)/bin", withIntermediateDirectories: true)
-      // Without FAULTLINE_CI, because it turns warnings into errors, and a mutant may cause warnings.
-      let scratch = "\(tree.folder)/scratch"
+      try manager.createDirectory(atPath: "\(tree.directory)/bin", withIntermediateDirectories: true)
+      // Unset FAULTLINE_CI, because it turns warnings into errors and a mutant may cause warnings.
+      let scratch = "\(tree.directory)/scratch"
       let child = try ChildProcess(
         [
           swift, "build", "-c", configuration.rawValue, "--product", "faultline", "-debug-info-format", "none",
           "--package-path", tree.tree, "--scratch-path", scratch,
         ] + configuration.arguments, errors: .output, environment: ["FAULTLINE_CI": nil])
-      let said = child.rest(isInterrupted: isInterrupted)
+      let toolOutput = child.rest(isInterrupted: isInterrupted)
       if isInterrupted() {
         child.signal(SIGINT)
         _ = child.wait(within: 5)
         return .interrupted
       }
       guard child.wait().status == 0 else {
-        try Data(said.utf8).write(to: URL(fileURLWithPath: log))
-        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: said))")
+        try Data(toolOutput.utf8).write(to: URL(fileURLWithPath: log))
+        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: toolOutput))")
       }
       let partial = executable + ".partial"
       try? manager.removeItem(atPath: partial)
       try manager.copyItem(atPath: "\(scratch)/\(configuration.rawValue)/faultline", toPath: partial)
       // Executables from earlier versions of the patch are no longer needed.
-      for name in try manager.contentsOfDirectory(atPath: "\(tree.folder)/bin")
+      for name in try manager.contentsOfDirectory(atPath: "\(tree.directory)/bin")
       where name.hasPrefix("\(mutant.id)-") && name.hasSuffix("-debug") == (configuration == .debug) {
-        if "\(tree.folder)/bin/\(name)" != partial { try manager.removeItem(atPath: "\(tree.folder)/bin/\(name)") }
+        if "\(tree.directory)/bin/\(name)" != partial {
+          try manager.removeItem(atPath: "\(tree.directory)/bin/\(name)")
+        }
       }
       try manager.moveItem(atPath: partial, toPath: executable)
     } catch {
@@ -109,7 +114,7 @@ package final class MutantBuilder: Sendable {
     return .built(executable: executable, seconds: Double((ContinuousClock.now - start) / .milliseconds(1)) / 1_000)
   }
 
-  /// The first error of the compiler, or the end of its output if there is none.
+  /// Returns the first error in the compiler's output, or the last five lines if it contains no error.
   static func error(in text: String) -> String {
     let lines = text.split(separator: "\n")
     return lines.first { $0.contains("error:") }.map(String.init) ?? lines.suffix(5).joined(separator: "\n")

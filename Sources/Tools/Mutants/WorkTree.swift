@@ -1,67 +1,72 @@
 import FaultlinePrimitives
 import Foundation
 
-/// A copy of the package, into which one defect at a time is introduced. Each build reuses what the previous one
-/// compiled, except for the changed files.
+/// A copy of the package in which mutants are applied and built one at a time. Builds are incremental, so only the
+/// changed files are recompiled.
 package struct WorkTree: Sendable {
-  /// The folder of the package itself, which is never changed.
-  package let home: String
-  /// The folder for everything that belongs to mutants.
-  package let folder: String
+  /// The root directory of the original package, whose sources are never modified.
+  package let packageRoot: String
+  /// The working directory for mutant builds, executables and logs.
+  package let directory: String
 
-  /// - Parameter home: a folder with `Package.swift` and `Sources`.
-  package init(home: String) {
-    self.home = home
-    folder = "\(home)/.build/mutants"
+  /// Creates a work tree under the package's `.build/mutants` directory.
+  ///
+  /// - Parameter packageRoot: a directory with `Package.swift` and `Sources`.
+  package init(packageRoot: String) {
+    self.packageRoot = packageRoot
+    directory = "\(packageRoot)/.build/mutants"
   }
 
-  package var tree: String { "\(folder)/tree" }
+  package var tree: String { "\(directory)/tree" }
 
-  /// Guides the optimizer. It is the only file among the sources that is not text.
+  /// The profile for profile-guided optimization, which is the only binary file in `Sources`.
   private static let profile = "Sources/release.profdata"
 
-  /// The package's sources by path.
+  /// Returns the contents of the package's source files, keyed by path.
   package func sources() throws -> [String: String] {
     var sources: [String: String] = [:]
-    let below = try FileManager.default.subpathsOfDirectory(atPath: "\(home)/Sources").map { "Sources/\($0)" }
+    let below = try FileManager.default.subpathsOfDirectory(atPath: "\(packageRoot)/Sources").map {
+      "Sources/\($0)"
+    }
     for path in ["Package.swift", "Package.resolved"] + below where path != Self.profile {
-      var isFolder: ObjCBool = false
-      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isFolder), !isFolder.boolValue
+      var isDirectory: ObjCBool = false
+      guard FileManager.default.fileExists(atPath: "\(packageRoot)/\(path)", isDirectory: &isDirectory),
+        !isDirectory.boolValue
       else { continue }
-      sources[path] = try String(contentsOfFile: "\(home)/\(path)", encoding: .utf8)
+      sources[path] = try String(contentsOfFile: "\(packageRoot)/\(path)", encoding: .utf8)
     }
     return sources
   }
 
-  /// Makes the copy consist of exactly these files. Unchanged files are not written, so that they are not compiled
-  /// again.
+  /// Updates the work tree to contain exactly `files`. Unchanged files are not rewritten, to avoid recompiling
+  /// them.
   package func settle(on files: [String: String]) throws {
     let manager = FileManager.default
     try manager.createDirectory(atPath: "\(tree)/Sources", withIntermediateDirectories: true)
     for path in (try? manager.subpathsOfDirectory(atPath: "\(tree)/Sources")) ?? []
     where files["Sources/\(path)"] == nil {
-      var isFolder: ObjCBool = false
-      _ = manager.fileExists(atPath: "\(tree)/Sources/\(path)", isDirectory: &isFolder)
-      if !isFolder.boolValue { try manager.removeItem(atPath: "\(tree)/Sources/\(path)") }
+      var isDirectory: ObjCBool = false
+      _ = manager.fileExists(atPath: "\(tree)/Sources/\(path)", isDirectory: &isDirectory)
+      if !isDirectory.boolValue { try manager.removeItem(atPath: "\(tree)/Sources/\(path)") }
     }
     for (path, text) in files.sorted(by: { $0.key < $1.key }) {
-      let place = "\(tree)/\(path)"
-      if (try? String(contentsOfFile: place, encoding: .utf8)) == text { continue }
+      let destination = "\(tree)/\(path)"
+      if (try? String(contentsOfFile: destination, encoding: .utf8)) == text { continue }
       try manager.createDirectory(
-        atPath: (place as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
-      try Data(text.utf8).write(to: URL(fileURLWithPath: place))
+        atPath: (destination as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
+      try Data(text.utf8).write(to: URL(fileURLWithPath: destination))
     }
     // The manifest refers to these, which must therefore exist. No defect changes them.
     for path in ["Tests", Self.profile]
     where (try? manager.destinationOfSymbolicLink(atPath: "\(tree)/\(path)")) == nil {
-      try manager.createSymbolicLink(atPath: "\(tree)/\(path)", withDestinationPath: "\(home)/\(path)")
+      try manager.createSymbolicLink(atPath: "\(tree)/\(path)", withDestinationPath: "\(packageRoot)/\(path)")
     }
   }
 
   // MARK: Names
 
-  /// The folders that cannot affect the verdict of a check.
-  private static let indifferent = [
+  /// The repository directories whose contents cannot affect whether a mutant is detected.
+  private static let irrelevantDirectories = [
     "Live", "Library", "Tools", "Experiments/Reports", "Experiments/Pages", "Experiments/Results",
   ]
 
@@ -72,7 +77,8 @@ package struct WorkTree: Sendable {
     var digest = Digest()
     digest.fold(bytes: Array(mutant.text.utf8))
     for (path, text) in sources.sorted(by: { $0.key < $1.key })
-    where path.hasSuffix(".swift") && (comparesItself || !indifferent.contains { path.hasPrefix("Sources/\($0)/") })
+    where path.hasSuffix(".swift")
+      && (comparesItself || !irrelevantDirectories.contains { path.hasPrefix("Sources/\($0)/") })
     {
       digest.fold(bytes: Array(path.utf8))
       digest.fold(bytes: Array(text.utf8))
@@ -80,14 +86,14 @@ package struct WorkTree: Sendable {
     return "\(mutant.id)-\(digest.hexadecimal.prefix(12))"
   }
 
-  /// Copies the program without a defect, because its original file may be rebuilt in the meantime.
-  package func keepCore(_ program: String) throws -> String {
-    let place = executable(named: "core")
-    try FileManager.default.createDirectory(atPath: "\(folder)/bin", withIntermediateDirectories: true)
-    try? FileManager.default.removeItem(atPath: place)
-    try FileManager.default.copyItem(atPath: program, toPath: place)
-    return place
+  /// Copies the unmodified executable, because the original may be rebuilt while mutants are tested.
+  package func copyBaseline(_ program: String) throws -> String {
+    let destination = executable(named: "core")
+    try FileManager.default.createDirectory(atPath: "\(directory)/bin", withIntermediateDirectories: true)
+    try? FileManager.default.removeItem(atPath: destination)
+    try FileManager.default.copyItem(atPath: program, toPath: destination)
+    return destination
   }
 
-  package func executable(named name: String) -> String { "\(folder)/bin/\(name)" }
+  package func executable(named name: String) -> String { "\(directory)/bin/\(name)" }
 }

@@ -1,7 +1,7 @@
 import FaultlineRaft
 
 extension Message {
-  /// All names of messages in scripts.
+  /// The message names that scripts can use.
   static let scriptNames = [
     "PreVote", "PreVoteReply", "RequestVote", "VoteReply", "AppendEntries", "Heartbeat", "AppendReply", "ReadIndex",
     "ReadIndexReply", "InstallSnapshot", "SnapshotReply", "TimeoutNow",
@@ -19,7 +19,7 @@ struct Selection: Hashable, Sendable {
   enum Amount: Hashable, Sendable {
     /// All messages that are in flight when the command begins.
     case present
-    /// At most this number of messages, from the front of the network's queue.
+    /// Selects up to the given number of messages from the front of the network's queue.
     case first(Int)
     /// All messages, including those that are sent while the command is carried out.
     case all
@@ -27,10 +27,10 @@ struct Selection: Hashable, Sendable {
 
   var from: Int?
   var to: Int?
-  /// A name from `Message.scriptNames`. `AppendEntries` includes heartbeats.
+  /// The kind of message to select, as a name from `Message.scriptNames`, or nil for any kind. `AppendEntries` also
+  /// matches heartbeats.
   var kind: String?
-  /// The numbers of individual messages, in the order in which they are processed. If not empty, the other properties
-  /// do not matter.
+  /// The IDs of explicitly selected messages, in processing order. A non-empty list overrides all other filters.
   var numbers: [UInt64] = []
   var amount = Amount.present
 
@@ -46,7 +46,7 @@ extension LineReader {
   /// Parses `[n1->n2] [KIND] [COUNT|all]`, with `*` for any node, or the numbers of messages: `m3 m1`.
   mutating func selection() throws(ScriptError) -> Selection {
     var selection = Selection()
-    while next.text.first == "m", let number = Self.whole(next.text.dropFirst()), next.kind == .word {
+    while next.text.first == "m", let number = Self.parseNumber(next.text.dropFirst()), next.kind == .word {
       guard !selection.numbers.contains(number) else { throw ScriptError(at: next, expected: "each message once") }
       selection.numbers.append(number)
       _ = take()
@@ -61,8 +61,9 @@ extension LineReader {
       guard takeSign("->") else { throw ScriptError(at: arrow, expected: "'->' between sender and receiver") }
       selection.to = try endpoint()
     }
-    if next.kind == .word, next.text != "all", Self.whole(next.text) == nil {
-      let (token, names) = (next, Message.scriptNames)
+    if next.kind == .word, next.text != "all", Self.parseNumber(next.text) == nil {
+      let token = next
+      let names = Message.scriptNames
       selection.kind = try? choice(names)
       if selection.kind == nil {
         let nodes = nodes > 0 ? "n1->n2, " : ""
@@ -82,7 +83,7 @@ extension LineReader {
     return selection
   }
 
-  /// Parses a node; nil for any.
+  /// Parses a node name. Returns nil for the wildcard `*`.
   private mutating func endpoint() throws(ScriptError) -> Int? {
     if next.kind == .word, next.text == "*" {
       _ = take()

@@ -1,10 +1,9 @@
-/// A value that is stored under its name, which is therefore not part of its own encoding.
+/// A value that is encoded in a map with its name as the key. The value's own encoding therefore omits the name.
 package protocol Named: Hashable, Sendable, Codable {
   var name: String { get }
 }
 
-/// Values that are stored as one object with their names as keys. They are written in their order, and read in that of
-/// their names.
+/// A list of values encoded as one object keyed by name. Encoding preserves the order; decoding sorts by name.
 package struct ByName<Element: Named>: Hashable, Sendable, Codable {
   package let elements: [Element]
 
@@ -23,7 +22,7 @@ package struct ByName<Element: Named>: Hashable, Sendable, Codable {
   }
 }
 
-/// Any text as a key of an object.
+/// A coding key for an arbitrary string.
 struct NameKey: CodingKey, ExpressibleByStringLiteral {
   let stringValue: String
   var intValue: Int? { nil }
@@ -34,6 +33,6 @@ struct NameKey: CodingKey, ExpressibleByStringLiteral {
 }
 
 extension Decoder {
-  /// The name under which the value is stored.
+  /// The key of the current value in its enclosing container, or an empty string for a top-level value.
   var name: String { codingPath.last?.stringValue ?? "" }
 }

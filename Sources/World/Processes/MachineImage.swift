@@ -3,19 +3,20 @@ import FaultlineSockets
 import FaultlineSystem
 import Foundation
 
-/// The file system with which an isolated machine starts: the installed software of the real machine, read-only, and empty
-/// folders for everything else, or else a container image. All that programs can write is on the simulated disk, except for the temporary folders.
+/// The initial file system of an isolated machine: either a container image, or the host's installed software
+/// mounted read-only plus empty directories. All writable paths except temporary directories are on the simulated
+/// disk.
 package struct MachineImage: Hashable, Sendable {
-  /// A real file or folder that programs can read at another path.
+  /// A host file or directory that is mounted read-only in the machine.
   package struct Mount: Hashable, Sendable {
     let real: String
-    let shown: String
-    /// Whether `.git` and env files at its top level are left out.
+    let machinePath: String
+    /// Whether `.git` and env files at the top level of the mount are hidden.
     let hidesCredentials: Bool
 
-    package init(_ real: String, at shown: String, hidesCredentials: Bool = false) {
+    package init(_ real: String, at machinePath: String, hidesCredentials: Bool = false) {
       self.real = real
-      self.shown = shown
+      self.machinePath = machinePath
       self.hidesCredentials = hidesCredentials
     }
 
@@ -24,36 +25,38 @@ package struct MachineImage: Hashable, Sendable {
     }
   }
 
-  package static let workingFolder = "/data"
-  /// The folders that are empty after a loss of power.
-  private static let temporaryFolders = ["/tmp", "/run"]
-  static let assertionFolder = "/run/assertions"
-  /// A program that asks for some seconds without faults, if the machine `runsTemplates`.
-  package static let quietProgram = "/dev/stop-faults"
+  package static let workingDirectory = "/data"
+  /// The directories that a power loss empties.
+  private static let temporaryDirectories = ["/tmp", "/run"]
+  static let assertionDirectory = "/run/assertions"
+  /// The path of the script that programs run to pause fault injection for a given number of seconds. Exists only
+  /// if `runsTemplates` is set.
+  package static let stopFaultsProgram = "/dev/stop-faults"
   package static let environment = [
-    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingFolder,
+    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingDirectory,
     "USER": "faultline",
-    "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionFolder,
-    "ANTITHESIS_SDK_LOCAL_OUTPUT": assertionFolder + "/sdk.jsonl",
+    "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionDirectory,
+    "ANTITHESIS_SDK_LOCAL_OUTPUT": assertionDirectory + "/sdk.jsonl",
   ]
 
   let name: String
   private let names: [String]
   private let addresses: [UInt32]
   private let mounts: [Mount]
-  /// nil for a trusted scenario.
+  /// The host access granted to the scenario, or nil if the scenario is trusted.
   private let privileges: Privileges?
   private let hostView: HostView
-  /// It takes the place of the installed software.
+  /// The container image and volumes, which replace the host's installed software.
   package var container: ContainerFiles?
-  /// The paths of volumes in the store of `RunVolumes`, by their targets.
+  /// The location of each volume in the `RunVolumes` store, keyed by target path.
   package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
 
-  /// - Parameter hosts: the names that programs can resolve.
+  /// Creates an image whose programs can resolve the names in `hosts`.
   package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount], privileges: Privileges? = nil) {
     self.name = name
-    (names, addresses) = (hosts.map(\.name), hosts.map(\.ip))
+    names = hosts.map(\.name)
+    addresses = hosts.map(\.ip)
     self.mounts = mounts
     self.privileges = privileges
     hostView = HostView(privileges)
@@ -61,99 +64,103 @@ package struct MachineImage: Hashable, Sendable {
 
   package var hosts: [(name: String, ip: UInt32)] { zip(names, addresses).map { ($0, $1) } }
 
-  /// Whether a real folder can be mounted at this path. The others are there already, or belong to the machine itself.
+  /// Whether a host directory can be mounted at `path` without overlapping a built-in mount or a reserved
+  /// directory.
   package static func canMount(at path: String) -> Bool {
-    let taken =
-      CommandWords.software + temporaryFolders + [
-        workingFolder, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
+    let reserved =
+      CommandResolver.software + temporaryDirectories + [
+        workingDirectory, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
       ]
     return path.hasPrefix("/") && path == absolutePath(path, in: "/") && path != "/"
-      && !taken.contains { path.isWithin($0) || $0.isWithin(path) }
+      && !reserved.contains { path.isWithin($0) || $0.isWithin(path) }
   }
 
-  /// The mounts with which programs find these real files and folders at their own paths; nil if one of them would hide a
-  /// folder of the machine itself.
+  /// Returns the mounts that make each host path available at the same path inside the machine. Returns nil if one
+  /// of the mounts would hide a reserved directory.
   package static func mounts(showing paths: [String]) -> [Mount]? {
-    let needed = Set(paths).filter { path in !(CommandWords.software + ["/etc"]).contains(where: path.isWithin) }
+    let needed = Set(paths).filter { path in !(CommandResolver.software + ["/etc"]).contains(where: path.isWithin) }
     let hides = needed.contains { path in
-      let isBelow = ["/tmp/", "/var/tmp/", workingFolder + "/"].contains(where: path.hasPrefix)
+      let isBelow = ["/tmp/", "/var/tmp/", workingDirectory + "/"].contains(where: path.hasPrefix)
       return !isBelow && !canMount(at: path)
     }
     return hides ? nil : needed.sorted().map { Mount($0, at: $0) }
   }
 
-  /// The path of an executable file on the machine; nil if the image has none of this name.
+  /// Returns the path of the named executable in the machine, or nil if it is not found.
   ///
-  /// - Parameter root: that of the running machine, in which programs of a container can create further ones.
-  package func program(_ name: String, searching folders: String, in root: String? = nil) -> String? {
-    (name.contains("/") ? [name] : folders.split(separator: ":").map { "\($0)/\(name)" }).first { path in
-      let present = container == nil ? nil : root.flatMap { FileTree($0).realPath(of: path) }
-      return (present ?? realPath(of: path)).map(CommandWords.isProgram) ?? false
+  /// - Parameter root: the root of the running machine, where a container may have created additional executables.
+  package func program(_ name: String, searching directories: String, in root: String? = nil) -> String? {
+    (name.contains("/") ? [name] : directories.split(separator: ":").map { "\($0)/\(name)" }).first { path in
+      let current = container == nil ? nil : root.flatMap { FileTree($0).hostPath(of: path) }
+      return (current ?? hostPath(of: path)).map(CommandResolver.isProgram) ?? false
     }
   }
 
-  /// The names in a folder as the machine starts with it, in alphabetical order.
-  package func names(in folder: String) -> [String] {
-    Set((realPath(of: folder).map(FileTree.names) ?? []) + (container?.addedNames(in: folder) ?? [])).sorted()
+  /// Returns the sorted names that a directory contains when the machine starts.
+  package func names(in directory: String) -> [String] {
+    Set((hostPath(of: directory).map(FileTree.names) ?? []) + (container?.addedNames(in: directory) ?? [])).sorted()
   }
 
-  /// Where the real machine has a file that programs see at this path; nil if the path is not in a mounted folder.
-  package func realPath(of shown: String) -> String? {
-    // With `..`, a path could leave its mount.
-    let path = absolutePath(shown, in: "/")
-    if let container, !isMounted(path) { return container.realPath(of: shown) }
-    guard let mount = mounts.first(where: { path.isWithin($0.shown) }) else {
+  /// Returns the host path behind a path in the machine, or nil if it is not in a mounted directory.
+  package func hostPath(of machinePath: String) -> String? {
+    // Normalize the path, because `..` could escape the mount.
+    let path = absolutePath(machinePath, in: "/")
+    if let container, !isMounted(path) { return container.hostPath(of: machinePath) }
+    guard let mount = mounts.first(where: { path.isWithin($0.machinePath) }) else {
       return hostView.shows(path) ? path : nil
     }
-    let real = mount.real + path.dropFirst(mount.shown.count)
+    let real = mount.real + path.dropFirst(mount.machinePath.count)
     guard let privileges else { return real }
-    // The host would follow a symlink that leads nowhere inside the machine.
+    // The host would follow a symlink that is dangling inside the machine.
     return privileges.allows(real) || resolvedPath(real).map(hostView.shows) == true ? real : nil
   }
 
-  /// The real file on which this one depends. For all files of a container image, that is its record.
-  package func origin(of shown: String) -> String? {
-    let real = realPath(of: shown)
+  /// Returns the host file that a machine path depends on. For a file in a container image, returns the image's
+  /// cache record (`ContainerImage.record`).
+  package func origin(of machinePath: String) -> String? {
+    let real = hostPath(of: machinePath)
     guard let image = container?.image, real?.isWithin(image.files.root) == true else { return real }
     return image.record
   }
 
-  func isMounted(_ shown: String) -> Bool { mounts.contains { shown.isWithin($0.shown) } }
+  func isMounted(_ machinePath: String) -> Bool { mounts.contains { machinePath.isWithin($0.machinePath) } }
 
-  /// The paths of all entries, relative to the root. They belong to the machine, and no fault of its disk changes them.
+  /// The paths of the image's file system entries, relative to the root. Disk faults do not affect these entries.
   package var paths: Set<String> { Set(entries.map(\.path)) }
 
-  /// Removes what programs have written to the temporary folders of the machine with this root.
-  package func emptyTemporaryFolders(in root: String) {
-    for folder in temporaryFolders(in: root) { folder.wipe() }
+  /// Empties the temporary directories of the machine at `root`.
+  package func emptyTemporaryDirectories(in root: String) {
+    for directory in temporaryDirectories(in: root) { directory.wipe() }
   }
 
-  func temporaryFolders(in root: String) -> [NodeFolder] {
+  func temporaryDirectories(in root: String) -> [NodeDirectory] {
     let entries = entries
     let paths = entries.map(\.path)
-    return entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }.map { folder in
-      let fixed = paths.filter { ("/" + $0).hasPrefix(folder + "/") }.map { String($0.dropFirst(folder.count)) }
-      return NodeFolder(path: root + folder, fixed: Set(fixed))
+    return entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }.map { directory in
+      let fixed = paths.filter { ("/" + $0).hasPrefix(directory + "/") }.map {
+        String($0.dropFirst(directory.count))
+      }
+      return NodeDirectory(path: root + directory, fixed: Set(fixed))
     }
   }
 
-  /// The disk of the machine with this root.
-  package func disk(in root: String) -> NodeFolder {
-    NodeFolder(
-      path: root, base: Self.workingFolder.dropFirst() + "/", fixed: paths, initial: container?.copies ?? [])
+  /// Returns the directory that backs the disk of the machine at `root`.
+  package func disk(in root: String) -> NodeDirectory {
+    NodeDirectory(
+      path: root, base: Self.workingDirectory.dropFirst() + "/", fixed: paths, initial: container?.copies ?? [])
   }
 
-  /// A real path of the mounts that does not exist.
+  /// The first mount source that does not exist on the host, if any.
   package var missingMount: String? { mounts.first { !FileManager.default.fileExists(atPath: $0.real) }?.real }
 
-  /// The files that differ from those of the real machine.
+  /// The content of the generated system files, such as `/etc/hosts`, keyed by path.
   private var files: KeyValuePairs<String, String> {
     [
       "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
       "/etc/hostname": name + "\n",
       "/etc/resolv.conf": "nameserver 127.0.0.11\n",
       "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\nprotocols: files\nservices: files\n",
-      "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingFolder):/bin/sh\n",
+      "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingDirectory):/bin/sh\n",
       "/etc/group": "root:x:0:\nfaultline:x:1000:\n",
       "/etc/machine-id": String(
         (name.utf8.reversed().map { String($0, radix: 16) }.joined() + String(repeating: "0", count: 32)).prefix(32)
@@ -173,74 +180,74 @@ package struct MachineImage: Hashable, Sendable {
     ]
   }
 
-  private static let links: KeyValuePairs = [
+  private static let symlinks: KeyValuePairs = [
     "/dev/fd": "/proc/self/fd", "/dev/stdin": "fd/0", "/dev/stdout": "fd/1", "/dev/stderr": "fd/2",
     "/dev/shm": "/run", "/dev/ptmx": "pts/ptmx",
     "/var/run": "/run", "/var/lock": "/run", "/etc/localtime": "/usr/share/zoneinfo/Etc/UTC",
   ]
 
-  /// In the order in which they are made. Of two entries with the same path, the first one counts.
+  /// The file system entries in creation order. If a path is added twice, the first entry wins.
   var entries: [(kind: vt_entry_kind, path: String, content: String)] {
     var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
     var paths: Set<String> = [""]
     func add(_ kind: vt_entry_kind, _ path: String, _ content: String = "") {
       guard paths.insert(path).inserted else { return }
-      add(VT_FOLDER, path.pathParts.dropLast().map { "/" + $0 }.joined())
+      add(VT_DIRECTORY, path.pathParts.dropLast().map { "/" + $0 }.joined())
       entries.append((kind, path.pathParts.joined(separator: "/"), content))
     }
     let manager = FileManager.default
     for (kind, path, content) in container?.entries ?? [] { add(kind, path, volumePaths[path] ?? content) }
     for path in hostView.paths where container == nil && path != "/etc" && manager.fileExists(atPath: path) {
       let link = try? manager.destinationOfSymbolicLink(atPath: path)
-      add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)
+      add(link == nil ? VT_MOUNT : VT_SYMLINK, path, link ?? path)
     }
-    for path in container == nil ? Self.temporaryFolders : ["/dev/shm", Self.assertionFolder] {
+    for path in container == nil ? Self.temporaryDirectories : ["/dev/shm", Self.assertionDirectory] {
       add(VT_TEMPORARY, path)
     }
-    add(VT_FOLDER, Self.assertionFolder)
+    add(VT_DIRECTORY, Self.assertionDirectory)
     add(VT_TEMPORARY, VT_BYTECODE_CACHE)
     if runsTemplates {
-      let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionFolder)/sdk.jsonl"#
-      add(VT_FILE, Self.quietProgram, "#!/bin/sh\n\(line)\n")
+      let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionDirectory)/sdk.jsonl"#
+      add(VT_FILE, Self.stopFaultsProgram, "#!/bin/sh\n\(line)\n")
     }
     add(VT_LIBRARY, VT_LIBRARY_PATH)
-    for mount in mounts.sorted(by: { $0.shown < $1.shown })
-    where !mounts.contains(where: { mount.shown.hasPrefix($0.shown + "/") }) {
+    for mount in mounts.sorted(by: { $0.machinePath < $1.machinePath })
+    where !mounts.contains(where: { mount.machinePath.hasPrefix($0.machinePath + "/") }) {
       let hasHiddenEntries = mount.hidesCredentials && FileTree.names(in: mount.real).contains(where: mount.hides)
-      guard hasHiddenEntries || Self.isClosedToPrograms(mount.real) else {
-        add(VT_MOUNT, mount.shown, mount.real)
+      guard hasHiddenEntries || Self.isInaccessibleToPrograms(mount.real) else {
+        add(VT_MOUNT, mount.machinePath, mount.real)
         continue
       }
-      add(VT_FOLDER, mount.shown)
+      add(VT_DIRECTORY, mount.machinePath)
       for name in FileTree.names(in: mount.real) where !mount.hides(name) {
         let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
-        add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
+        add(link == nil ? VT_MOUNT : VT_SYMLINK, "\(mount.machinePath)/\(name)", link ?? "\(mount.real)/\(name)")
       }
     }
     for device in ["null", "zero", "full", "random", "urandom", "tty"] {
       add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
     }
-    func isOwn(_ path: String) -> Bool {
-      container == nil || ContainerFiles.ownPaths.contains(where: path.isWithin)
+    func isMachineProvided(_ path: String) -> Bool {
+      container == nil || ContainerFiles.reservedPaths.contains(where: path.isWithin)
     }
-    for (path, text) in files where isOwn(path) { add(VT_FILE, path, text) }
-    for (path, target) in Self.links where isOwn(path) { add(VT_LINK, path, target) }
-    for path in [Self.workingFolder, "/dev/pts", "/sys/block"] { add(VT_FOLDER, path) }
+    for (path, text) in files where isMachineProvided(path) { add(VT_FILE, path, text) }
+    for (path, target) in Self.symlinks where isMachineProvided(path) { add(VT_SYMLINK, path, target) }
+    for path in [Self.workingDirectory, "/dev/pts", "/sys/block"] { add(VT_DIRECTORY, path) }
     guard container == nil else { return entries }
     if hostView.shows("/etc") {
-      // Relative links in the real folder still lead to the right places, since it is mounted at the same depth.
+      // Relative symlinks in the host's /etc still resolve correctly, because it is mounted at the same depth.
       add(VT_MOUNT, "/.etc", "/etc")
-      for name in FileTree.names(in: "/etc") { add(VT_LINK, "/etc/\(name)", "/.etc/\(name)") }
+      for name in FileTree.names(in: "/etc") { add(VT_SYMLINK, "/etc/\(name)", "/.etc/\(name)") }
     }
-    for path in ["/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
+    for path in ["/var/log", "/var/lib", "/var/tmp"] { add(VT_DIRECTORY, path) }
     return entries
   }
 
-  /// Whether programs could not enter a folder that the scenario gives them, such as one that root has made with `mktemp -d`.
-  /// Its entries are then mounted one by one, and their own permissions count.
-  private static func isClosedToPrograms(_ folder: String) -> Bool {
+  /// Whether programs lack permission to enter a mounted directory, such as one that root created with `mktemp -d`.
+  /// Its entries are then mounted individually, so that their own permissions apply.
+  private static func isInaccessibleToPrograms(_ directory: String) -> Bool {
     var status = stat()
-    guard geteuid() == 0, stat(folder, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
+    guard geteuid() == 0, stat(directory, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
     return status.st_mode & 0o005 != 0o005
   }
 }

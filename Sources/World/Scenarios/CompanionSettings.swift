@@ -3,28 +3,29 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The section `identity` of a scenario, as far as the rest of Faultline knows it.
+/// The settings of a companion: a second simulation, such as an identity system, that runs alongside the cluster.
+/// Other modules access a scenario's `identity` section through this protocol.
 package protocol CompanionSettings: Hashable, Sendable {
   static var keys: Section<Self> { get }
-  /// The kinds of faults and the measures that only a scenario with the companion has.
+  /// The fault types that the companion simulation adds to a scenario.
   static var faults: [any Fault.Type] { get }
   static var measures: [Scenario.Measure] { get }
-  /// The names of the hosts that the companion adds.
+  /// The names of the hosts that the companion simulation adds.
   var hosts: [String] { get }
-  /// Why this build cannot run it; nil if it can.
-  var obstacle: String? { get }
+  /// The reason why this build cannot run the companion simulation; nil if it can.
+  var unmetRequirement: String? { get }
   func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
     -> any MeasuredCompanion
 }
 
 package protocol MeasuredCompanion: Companion {
   func figures(until end: Instant) -> [Figures]
-  /// What the companion has done that may explain a missed expectation; nil if there is nothing.
+  /// A note on activity in the companion simulation that may explain a failed expectation; nil if there is none.
   var remark: String? { get }
 }
 
 extension Scenario {
-  /// The settings of a companion, as a value.
+  /// A type-erased, hashable wrapper for companion settings.
   package struct CompanionChoice: Hashable, Sendable {
     package let settings: any CompanionSettings
 
@@ -36,10 +37,12 @@ extension Scenario {
     package func hash(into hasher: inout Hasher) { settings.hash(into: &hasher) }
   }
 
-  /// Why this machine or build cannot run the scenario; nil if it can.
-  package var obstacle: String? { cluster.program.processes?.obstacle ?? identity?.settings.obstacle }
+  /// The reason why this host or build cannot run the scenario; nil if it can.
+  package var unmetRequirement: String? {
+    cluster.program.processes?.unmetRequirement ?? identity?.settings.unmetRequirement
+  }
 
-  /// The plan of a companion, with one program for each of `hosts.names`. Its disks do not fail.
+  /// Returns the plan for a companion simulation, with one program for each of `hosts.names` and fault-free disks.
   package func companionPlan<P: Program>(seed: UInt64, programs: [P], _ telemetry: TelemetryPlan, logs: Bool)
     -> SimulationPlan<P>
   {
@@ -47,7 +50,9 @@ extension Scenario {
       seed: seed, programs: programs, nodes: cluster.nodes.count, names: hosts.names, network: network,
       clocks: clocks.profiles(programs.count), faults: faults, shufflesTies: ties == .seeded, duration: duration,
       telemetry: telemetry)
-    (plan.isCompanion, plan.stopsAtViolation, plan.eventRecording) = (true, false, logs ? .log : .nothing)
+    plan.isCompanion = true
+    plan.stopsAtViolation = false
+    plan.eventRecording = logs ? .log : .nothing
     // The spans of the two simulations need different IDs.
     plan.telemetry.identity = ~telemetry.identity
     return plan

@@ -3,15 +3,17 @@ import FaultlineOutcomes
 /// The observations of one measure, and their statistics.
 package struct Figures: Hashable, Sendable {
   package let measure: Scenario.Measure
-  /// Ascending, in the measure's unit: nanoseconds, percent, or a count.
+  /// The observations in ascending order, in the measure's unit: nanoseconds, percent, or a count.
   package let values: [Double]
-  /// Observations that were cut short by the end of the run, each with its value up to then; ascending. They are not
-  /// part of `values`.
+  /// The observations that were still in progress when the run ended, each with the value that it had reached, in
+  /// ascending order. They are not included in `values`.
   package let unfinished: [Double]
 
-  /// The least that each of `values` can really have been, if clients asked too rarely to know; ascending.
+  /// Lower bounds for `values`, in ascending order. They differ from `values` if client requests were too
+  /// infrequent for an exact measurement.
   package let lowest: [Double]
-  /// By how much the longest observations may be wrong for that reason; nil if that does not matter.
+  /// The maximum measurement error of the largest observation, caused by gaps between client requests; nil if the
+  /// error is negligible.
   package let resolution: Double?
 
   package init(
@@ -25,8 +27,8 @@ package struct Figures: Hashable, Sendable {
     self.lowest = lowest?.sorted() ?? self.values
   }
 
-  /// The smallest and the largest value that the statistic could have reached if the run had continued, or if clients
-  /// had asked more often; nil if nothing was observed.
+  /// Returns lower and upper bounds for the statistic, or nil if there are no observations. The exact value can be
+  /// uncertain because some intervals were unfinished when the run ended, or ended between two client requests.
   package func range(_ statistic: Statistic) -> ClosedRange<Double>? {
     let endless = unfinished.map { _ in Double.infinity }
     guard let least = Figures(measure, lowest + unfinished).value(statistic),
@@ -37,6 +39,6 @@ package struct Figures: Hashable, Sendable {
 
   package var count: Int { values.count }
 
-  /// nil if nothing was observed.
+  /// Returns the value of a statistic; nil if there are no observations.
   package func value(_ statistic: Statistic) -> Double? { values.isEmpty ? nil : statistic.value(of: values) }
 }

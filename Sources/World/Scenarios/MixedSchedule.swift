@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The schedule that a seed chooses if the scenario mixes schedules. A third of the seeds each runs events in the order
-/// of their times, by random priorities, and with random delays. The settings are random too.
+/// Selects the event scheduling strategy for a seed. A `mixed` schedule picks time order, random priorities or
+/// random delays with equal probability, and also randomizes the strategy's parameters.
 extension Scenario.Schedule {
   private static let purpose = Purpose(161, "mixed-schedule")
 
@@ -15,7 +15,7 @@ extension Scenario.Schedule {
     func draw(_ number: UInt64, below bound: UInt64) -> UInt64 {
       choices.choose(purpose, Entities(number), 0, below: bound)
     }
-    /// A power of two in milliseconds, from 1 ms on, each with the same probability.
+    /// Returns a random duration of 2ⁿ milliseconds, where n is uniformly distributed over `0..<orders`.
     func length(_ number: UInt64, orders: UInt64) -> Nanoseconds {
       .milliseconds(Int64(1 << draw(number, below: orders)))
     }

@@ -14,7 +14,8 @@ package struct Scenario: Hashable, Sendable {
   package var description: String
   package var seed: UInt64
   package var duration: Nanoseconds
-  /// When faults without a duration of their own end. With `Heals.core`, a majority is healed at this time.
+  /// The time at which faults without an explicit duration end. With `Heals.core`, a majority of the nodes is
+  /// healed at this time.
   package var healAt: Instant
   package var heals: Heals
   package var ties: Ties
@@ -23,30 +24,31 @@ package struct Scenario: Hashable, Sendable {
   package var network: NetworkPlan
   package var disks: PerHost<DiskProfile>
   package var diskBudget: DiskBudget
-  /// The rules for the files of real programs.
+  /// The file system semantics for real programs.
   package var fileSystem = FileSystemRules.ext4
   package var clocks: PerHost<ClockProfile>
-  /// The time from the beginning of the year 2000 to the date at which the run starts.
+  /// The run's start date, as an offset from 2000-01-01.
   package var clockStart = Nanoseconds.zero
   package var resources = ResourceProfile()
   package var telemetry = TelemetrySettings()
-  /// What authenticates the messages; nil if all are accepted.
+  /// The identity system that authenticates messages; nil if all messages are accepted.
   package var identity: CompanionChoice?
   package var workload: WorkloadPlan?
   package var faults: [PlannedFault]
-  /// Random choices whose results the scenario fixes.
+  /// Random choices whose results the scenario pins.
   package var choices: [NamedChoice] = []
   package var onViolation = OnViolation.stop
   package var expectations: [Expectation]
   /// The seeds and settings of a sweep. A single run ignores them.
   package var sweep: SweepPlan?
-  /// nil if a hunt may do what it usually does.
+  /// The hunt settings; nil for the defaults.
   package var hunt: HuntPlan?
   package var settle = SettlePlan()
-  /// If not nil, power losses lose only the files and changes with these subjects. A diagnosis sets it to test a cause; it has no key.
+  /// Restricts what a power loss may discard to the named files and changes; nil for no restriction. Failure
+  /// diagnosis sets this property to test a suspected cause. It has no scenario key.
   package var allowedLosses: Set<String>?
 
-  /// The defaults, before any key is read.
+  /// Creates a scenario with default values for all keys.
   package init(program: ProgramChoice) {
     name = ""
     description = ""
@@ -65,34 +67,34 @@ package struct Scenario: Hashable, Sendable {
     expectations = []
   }
 
-  /// Which nodes heal after faults.
+  /// Specifies the nodes on which faults are healed.
   package enum Heals: String, Sendable, CaseIterable {
-    /// All nodes: every fault ends at its planned time.
+    /// All nodes heal, because every fault ends at its planned time.
     case all
-    /// At least a majority heals at `healAt`. The other nodes stay in their failed state.
+    /// The faults heal at `healAt` on at least a majority of the nodes. The remaining nodes stay faulty.
     case core
   }
 
   /// What a run does after an invariant is violated.
   package enum OnViolation: String, Sendable, CaseIterable {
-    /// It stops. The end of the run is then close to the cause, and shrinking is fast.
+    /// The run stops at the first violation. This keeps the cause near the end of the run and makes shrinking fast.
     case stop
-    /// It continues, so that clients see the consequences and all expectations are checked.
+    /// The run continues, so that clients see the consequences and all expectations are checked.
     case `continue`
   }
 
   /// The order of events that are due at the same instant.
   package enum Ties: String, Sendable, CaseIterable {
-    /// The order in which they were scheduled.
+    /// Events run in the order in which they were scheduled.
     case sequence
-    /// A random order that depends on the seed.
+    /// Simultaneous events run in a random order that depends on the seed.
     case seeded
   }
 
-  /// The order of events that are due at different instants.
+  /// The strategy for ordering events that are due at different instants.
   package enum Schedule: Hashable, Sendable {
     case plan(SchedulePlan)
-    /// Each seed chooses a schedule at random.
+    /// The scheduling strategy is chosen at random for each seed.
     case mixed
   }
 
@@ -112,7 +114,7 @@ package struct Scenario: Hashable, Sendable {
     }
   }
 
-  /// The scenario with the times of a run in which the cluster has taken this long to become ready.
+  /// Returns the scenario with all times shifted by `delay`, the time that the cluster took to become ready.
   package func delayed(by delay: Nanoseconds) -> Scenario {
     guard delay > .zero else { return self }
     var scenario = self
@@ -126,16 +128,16 @@ package struct Scenario: Hashable, Sendable {
     return scenario
   }
 
-  /// The time in which operations are invoked; nil if there are none.
+  /// The interval in which operations are invoked; nil if there are no operations.
   package var operationWindow: Range<Instant>? {
     if let workload { return workload.start..<workload.stop }
     return cluster.program.settings.requestWindow(in: duration)
   }
 
-  /// A profile for all hosts, with exceptions for some.
+  /// A default profile for all hosts, with per-host overrides.
   package struct PerHost<Profile: Hashable & Sendable>: Hashable, Sendable {
     package var base: Profile
-    /// Other profiles for some hosts. Later exceptions take precedence.
+    /// Per-host overrides. Later entries take precedence.
     package var exceptions: [Exception] = []
 
     package init(base: Profile, exceptions: [Exception] = []) {
@@ -153,7 +155,7 @@ package struct Scenario: Hashable, Sendable {
       }
     }
 
-    /// Returns the profiles of the hosts from 0 to `count`, exclusive.
+    /// Returns the profiles of hosts `0..<count`.
     package func profiles(_ count: Int) -> [Profile] {
       var profiles = Array(repeating: base, count: count)
       for exception in exceptions {
@@ -164,30 +166,32 @@ package struct Scenario: Hashable, Sendable {
   }
 
   package struct WorkloadPlan: Hashable, Sendable {
-    /// What clients do.
+    /// The workload that generates the client operations.
     package var operations: AnyWorkload
     package var clients = 1
     package var pacing = Pacing.rate(milliPerSecond: 0)
     /// The time after which a client considers the outcome of an operation unknown.
     package var timeout = Nanoseconds.seconds(1)
-    /// Operations are invoked within `start..<stop`.
+    /// The time at which clients start invoking operations.
     package var start = Instant.zero
     package var stop: Instant
-    /// When simulated clients begin to read everything; nil if they do not, and for real programs.
+    /// The time at which simulated clients start their final reads; nil if there are no final reads or the nodes
+    /// are real programs.
     package var finalReads: Instant?
-    package var usualFinalReads = FinalReads.never
-    /// Whether the run proves too little without them.
-    package var needsFinalReads: Bool { usualFinalReads == .always }
-    package var hasFinalReads: Bool { finalReads != nil || usualFinalReads == .afterSettling }
-    /// The time over which the final reads are spread; nil if one begins every 10 ms.
-    package var readingTime: Nanoseconds?
-    /// The numbers of the operations that are invoked, in ascending order; nil for all.
+    package var finalReadPolicy = FinalReads.never
+    /// Whether a run without final reads is inconclusive.
+    package var needsFinalReads: Bool { finalReadPolicy == .always }
+    package var hasFinalReads: Bool { finalReads != nil || finalReadPolicy == .afterSettling }
+    /// The period over which the final reads are spread; nil to start one every 10 ms.
+    package var finalReadPeriod: Nanoseconds?
+    /// Restricts the workload to the operations with these sequence numbers, in ascending order; nil to invoke all
+    /// operations.
     package var only: [UInt64]?
 
-    // Only some clients have the following.
+    // The following settings apply only to some clients.
 
-    /// The shares of the read modes in thousandths of a percent, in the order of `ReadMode`.
-    package var reads = ReadMode.readIndex.alone
+    /// The weight of each read mode in thousandths of a percent, in the order of `ReadMode`.
+    package var reads = ReadMode.readIndex.exclusiveWeights
     /// The size of each written value in bytes.
     package var valueSize = 8
     /// Whether clients write within sessions.
@@ -203,79 +207,87 @@ package struct Scenario: Hashable, Sendable {
 
     package var isGenerated: Bool { operations.base.isGenerated }
 
-    /// Lets the final reads of a workload that needs them take half of the time that is left.
+    /// If the workload requires final reads, spreads them over the first half of the period between their start and
+    /// `end`.
     package mutating func spreadFinalReads(until end: Instant) {
-      readingTime = needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
+      finalReadPeriod = needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
     }
   }
 
   /// The default limit for the linearizability check, in search steps.
-  package static let standardSearch = 50_000_000
+  package static let defaultSearchBudget = 50_000_000
 
   package enum Pacing: Hashable, Sendable {
     /// A Poisson process over all clients, with its rate in thousandths of an operation per second.
     case rate(milliPerSecond: UInt64)
-    /// Each client has `inFlight` operations in flight. After each outcome it waits for the given time before the next
-    /// operation.
+    /// Each client runs up to `inFlight` operations concurrently. When one completes, the client waits for the
+    /// given think time before it starts the next.
     case think(Nanoseconds, inFlight: Int)
   }
 
   package enum Expectation: Hashable, Sendable {
-    /// The checkers find no violated invariant of the program.
+    /// The program must not violate any of its invariants.
     case safety
     /// The clients' operations are linearizable. The check gives up after `budget` search steps.
     case linearizable(budget: Int)
     /// Session guarantees: a client reads its own writes, never reads an older state than before, and its writes take
     /// effect in order.
     case readYourWrites, monotonicReads, monotonicWrites
-    /// Each read returns the value that results from applying the log up to the index of the read.
+    /// Each read returns the value that results from applying the committed log up to the log index at which the
+    /// read was served.
     case committedReads
-    /// The clients' transactions satisfy a model, or do not have an anomaly.
-    case isolation(Isolation.Demand)
-    /// All servers give the same answers to the final reads.
+    /// The clients' transactions satisfy the given isolation level, or are free of the given anomaly.
+    case isolation(Isolation.Criterion)
+    /// All servers return the same responses to the final reads.
     case equalReplicas
-    /// After the last heal, the group serves these operations again within this time. For `all`, that means both reads
-    /// and writes, if clients request them. Reads that a single server can answer alone do not count.
+    /// The cluster must serve the selected operations again within the given time after the last fault heals. `all`
+    /// selects both reads and writes, provided that clients issue them. Local reads do not count, because a single
+    /// server can serve them.
     case recovers(within: Nanoseconds, of: Operations = .all)
     /// Every rumor reaches every live node within this time after the last heal, or after the rumor's start if that is
     /// later.
     case converges(within: Nanoseconds)
-    /// Keys that are affected by faults of these kinds are served again within this time after the beginning of the
-    /// fault, while it still acts.
+    /// Expects the cluster to recover from each fault of the given kinds while the fault is still active. The
+    /// affected keys must be served again within the given time after the fault starts.
     case heals(kinds: [String], within: Nanoseconds)
     case measure(MeasureBound)
     case eventually(EventualCheck)
-    /// Each of these events occurs in at least one run of a sweep. Single runs are not checked for it.
+    /// Each listed rare event occurs in at least one run of a sweep. Not checked for single runs.
     case sometimes([Mark])
 
-    /// nil unless it is about transactions.
-    package var demand: Isolation.Demand? { if case .isolation(let demand) = self { demand } else { nil } }
+    /// The isolation requirement; nil unless this is an isolation expectation.
+    package var isolationCriterion: Isolation.Criterion? {
+      if case .isolation(let isolationCriterion) = self { isolationCriterion } else { nil }
+    }
   }
 
-  /// nil if the scenario does not expect recovery.
+  /// The parameters of the `recovers` expectation; nil if the scenario has none.
   package var recovery: (bound: Nanoseconds, operations: Operations)? {
     for case .recovers(let bound, let operations) in expectations { return (bound, operations) }
     return nil
   }
 
-  /// The maximum number of search steps; nil if the scenario does not expect linearizability.
+  /// The maximum number of search steps for the linearizability check; nil if the scenario does not request the
+  /// check.
   package var searchBudget: Int? {
     for case .linearizable(let budget) in expectations { return budget }
     return nil
   }
 
-  /// All events that at least one run of a sweep must meet.
-  package var awaitedMarks: [Mark] {
+  /// The rare events that must each occur in at least one run of a sweep.
+  package var expectedMarks: [Mark] {
     expectations.flatMap { if case .sometimes(let marks) = $0 { marks } else { [Mark]() } }
   }
 
   package struct MeasureBound: Hashable, Sendable {
     package var measure: Measure
-    /// What is compared with the bound. Counts and shares have a single value, which every statistic returns.
+    /// The statistic to compare with the bound. It makes no difference for counts and percentages, which have only
+    /// one value.
     package var statistic: Statistic
     package var direction: Direction
     package var bound: Bound
-    /// The operations that are measured, for measures of client operations.
+    /// Selects which client operations are measured. Applies only if the measure is computed from client
+    /// operations.
     package var operations: Operations
 
     package init(
@@ -294,7 +306,7 @@ package struct Scenario: Hashable, Sendable {
     }
   }
 
-  /// A bound in the unit of the measure.
+  /// A limit on a measure's value, expressed in that measure's unit.
   package enum Bound: Hashable, Sendable {
     case count(UInt64)
     case duration(Nanoseconds)

@@ -1,20 +1,20 @@
 import FaultlineNode
 import FaultlineWorld
 
-/// Why a cluster makes no progress: a short explanation from the state of its nodes at the time by which it should have
-/// recovered.
+/// A short explanation of why a cluster is not making progress, based on the node states at the recovery deadline.
 package struct Stall: Hashable, Sendable {
   package let sentence: String
-  /// Whether no correct program could have made progress, because no majority of the nodes could communicate and work.
-  package let isExcused: Bool
+  /// Whether the stall was unavoidable even for a correct program, because no majority of nodes was healthy and
+  /// connected.
+  package let isUnavoidable: Bool
 
-  package init(sentence: String, isExcused: Bool) {
+  package init(sentence: String, isUnavoidable: Bool) {
     self.sentence = sentence
-    self.isExcused = isExcused
+    self.isUnavoidable = isUnavoidable
   }
 }
 
-/// Describes in a few words what is wrong with a node or between two nodes, and names the faults that cause it.
+/// Briefly describes problems with a node or between two nodes, and names the faults that cause them.
 package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   package let simulation: Simulation<P, J>
   package let scenario: Scenario
@@ -26,8 +26,8 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
 
   package func name(_ index: Int) -> String { simulation.plan.names[index] }
 
-  /// nil if the node can work normally.
-  package func obstacle(with node: Int) -> String? {
+  /// Describes what prevents a node from working; nil if it works normally.
+  package func problem(with node: Int) -> String? {
     let condition = simulation.condition(of: node)
     let causes = simulation.faults(holding: node)
     if condition.state == .down { return "is down" + by(causes, otherwise: "its process exited") }
@@ -35,14 +35,14 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
     if condition.clockIsFrozen { return "has frozen clocks" + by(causes) }
     if condition.diskIsFull { return "has a full disk" + by(causes) }
     if condition.diskStalls { return "has a stalled disk" + by(causes) }
-    if condition.hasLost { return "has lost durable data and not recovered it" }
+    if condition.hasDataLoss { return "has lost durable data and not recovered it" }
     return nil
   }
 
-  /// nil if both nodes can reach each other.
-  package func obstacle(between one: Int, and other: Int) -> String? {
-    let there = simulation.carries(from: one, to: other)
-    let back = simulation.carries(from: other, to: one)
+  /// Describes the connectivity problem between two nodes; nil if they can reach each other.
+  package func problem(between one: Int, and other: Int) -> String? {
+    let there = simulation.isReachable(from: one, to: other)
+    let back = simulation.isReachable(from: other, to: one)
     guard !there || !back else { return nil }
     let causes =
       (there ? [] : simulation.faults(from: one, to: other)) + (back ? [] : simulation.faults(from: other, to: one))
@@ -55,10 +55,10 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
     return what + by(causes)
   }
 
-  private func by(_ faults: [ActingFault], otherwise: String? = nil) -> String {
+  private func by(_ faults: [ActiveFaultReference], otherwise: String? = nil) -> String {
     var names: [String] = []
     for each in faults {
-      let name = scenario.words(ofFault: each.fault, branch: each.branch)
+      let name = scenario.faultDescription(ofFault: each.fault, branch: each.branch)
       if !names.contains(name) { names.append(name) }
     }
     if names.isEmpty, let otherwise { names = [otherwise] }
@@ -66,42 +66,42 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   }
 }
 
-/// Whether a majority of the nodes could work together, and if not, which nodes are missing and why.
+/// Determines whether a quorum is available, and if not, which nodes are missing and why.
 package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
   private let obstacles: Obstacles<P, J>
-  private let circle: (center: Int, members: [Int])
+  private let largestGroup: (center: Int, members: [Int])
   private let majority: Int
 
   package init(_ simulation: Simulation<P, J>, _ scenario: Scenario) {
     obstacles = Obstacles(simulation: simulation, scenario: scenario)
-    circle = simulation.largestCircle
+    largestGroup = simulation.largestConnectedGroup
     majority = simulation.plan.nodes / 2 + 1
   }
 
-  package var hasQuorum: Bool { circle.members.count >= majority }
+  package var hasQuorum: Bool { largestGroup.members.count >= majority }
 
   package var stall: Stall {
     let simulation = obstacles.simulation
-    let missing = (0..<simulation.plan.nodes).filter { !circle.members.contains($0) }
+    let missing = (0..<simulation.plan.nodes).filter { !largestGroup.members.contains($0) }
     let reasons = missing.prefix(5).map { node -> String in
-      let obstacle =
-        obstacles.obstacle(with: node) ?? obstacles.obstacle(between: circle.center, and: node) ?? "is isolated"
-      return "\(obstacles.name(node)) \(obstacle)"
+      let problem =
+        obstacles.problem(with: node) ?? obstacles.problem(between: largestGroup.center, and: node) ?? "is isolated"
+      return "\(obstacles.name(node)) \(problem)"
     }
     let more = missing.count > 5 ? ["and \(missing.count - 5) more are missing"] : []
     let together =
-      circle.members.isEmpty
-      ? "no node can work" : "the largest working group is \(circle.members.map(obstacles.name).listed)"
+      largestGroup.members.isEmpty
+      ? "no node is operational" : "the largest working group is \(largestGroup.members.map(obstacles.name).listed)"
     return Stall(
       sentence: "a majority was never up, connected and intact at the same time, so the group could not recover: "
         + "\(majority) of \(simulation.plan.nodes) nodes are needed, but \(together); "
         + (reasons + more).joined(separator: ", "),
-      isExcused: true)
+      isUnavoidable: true)
   }
 }
 
 extension [String] {
-  /// `n1, n2 and n3`.
+  /// The node names as an English list, such as `n1, n2 and n3`.
   package var listed: String {
     guard count > 1, let last else { return first ?? "no node" }
     return dropLast().joined(separator: ", ") + " and " + last

@@ -1,32 +1,32 @@
 import FaultlinePrimitives
 
-/// The behavior of a host's disk, which serves operations one after another. `DiskChange.keys` explains the properties.
+/// The behavior of a host's disk, which serves operations sequentially. `DiskChange.keys` documents the properties.
 @usableFromInline package struct DiskProfile: Hashable, Sendable {
   @usableFromInline package var write = Distribution.constant(.zero)
   @usableFromInline package var sync = Distribution.constant(.milliseconds(1))
   @usableFromInline package var failure = Ratio.zero
   @usableFromInline package var lost = Ratio.zero
   @usableFromInline package var misdirected = Ratio.zero
-  /// Whether syncs that cover an append or a replacement fail.
+  /// Whether the disk is full. On a full disk, any sync that covers an append or a file replacement fails.
   @usableFromInline package var isFull = false
   @usableFromInline package var stalls = false
   @usableFromInline package var unsynced = Unsynced.sectors
 
-  /// What a crash leaves of writes that were not durable.
+  /// Specifies which unsynced writes survive a crash.
   @usableFromInline package enum Unsynced: String, Sendable, CaseIterable {
-    /// None, all, or a random subset of the sectors, drawn for each crash.
+    /// Each crash randomly preserves none, some or all of the unsynced sectors.
     case sectors
-    /// Nothing.
+    /// All unsynced writes are lost.
     case lost
   }
 
   @usableFromInline package static let standard = DiskProfile()
 
-  /// The size of a sector in bytes. A sector is written completely or not at all.
+  /// The sector size in bytes. Sector writes are atomic.
   @usableFromInline static var sector: Int { 512 }
 }
 
-/// Changes to some properties of a disk. nil leaves a property unchanged.
+/// A partial override of a `DiskProfile`. A nil property leaves the value unchanged.
 @usableFromInline package struct DiskChange: Hashable, Sendable {
   @usableFromInline package var write: Distribution?
   @usableFromInline package var sync: Distribution?
@@ -61,9 +61,9 @@ import FaultlinePrimitives
 
 /// Whether disk faults are limited to what a correct program can recover from.
 @usableFromInline package enum DiskBudget: String, Sendable, CaseIterable {
-  /// At most a minority of the nodes has lost data at any time, and at most one of two mirrored files is damaged.
-  /// Records whose loss goes unnoticed are durable on a majority of the nodes, not counting the node that loses them.
+  /// Limits data loss to a minority of the nodes at any time, and to one file of each mirrored pair. A node may
+  /// silently lose a record only if the record remains durable on a majority of the nodes.
   case recoverable
-  /// Anything may be lost.
+  /// Any amount of data may be lost.
   case unlimited
 }

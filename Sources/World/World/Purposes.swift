@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// The random choices of the simulated environment. The numbers are part of every run's digest and must never change.
+/// The purposes for which the simulated environment makes random choices. The raw values affect every run's digest
+/// and must never change.
 extension Purpose {
   @usableFromInline package static var latency: Purpose { @inlinable get { Purpose(16, "latency") } }
   @usableFromInline package static var loss: Purpose { @inlinable get { Purpose(17, "loss") } }
@@ -25,12 +26,12 @@ extension Purpose {
   static let clockDrift = Purpose(27, "clock-drift")
   static let clockOffset = Purpose(47, "clock-offset")
   static let serviceTime = Purpose(49, "service-time")
-  static let orderLatency = Purpose(76, "order-latency")
+  static let restartRequestLatency = Purpose(76, "order-latency")
   static let faultInterval = Purpose(32, "fault-interval")
   static let faultBranch = Purpose(33, "fault-branch")
   static let faultTarget = Purpose(34, "fault-target")
   static let faultShape = Purpose(35, "fault-shape")
-  static let faultPlace = Purpose(53, "fault-place")
+  static let faultTrigger = Purpose(53, "fault-place")
   static let survival = Purpose(54, "survival")
   static let faultLength = Purpose(55, "fault-length")
   static let core = Purpose(57, "core")

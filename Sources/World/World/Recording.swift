@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Why a message did not arrive.
+/// The reason why a message was dropped.
 @usableFromInline package enum DropReason: Int, Sendable, CaseIterable {
   case loss, cut, reset, queueFull, processDown, undecodable, filtered, corrupted, unreachable, unauthenticated
 
@@ -32,42 +32,42 @@ import FaultlineTelemetry
 
 @usableFromInline package struct MessageCounts: Hashable, Sendable {
   @usableFromInline package var sent: UInt64 = 0
-  /// The size of all messages that were sent, in their encoded form.
+  /// The total encoded size of all sent messages.
   @usableFromInline package var bytesSent: UInt64 = 0
   @usableFromInline package var delivered: UInt64 = 0
   @usableFromInline package var duplicated: UInt64 = 0
-  /// By `DropReason.rawValue`.
+  /// The number of dropped messages, indexed by `DropReason.rawValue`.
   @usableFromInline package var dropped = [UInt64](repeating: 0, count: DropReason.allCases.count)
   @usableFromInline package var connections = ConnectionCounts()
   @usableFromInline package var byKind = [UInt64](repeating: 0, count: StepLimits.kinds)
 
   @usableFromInline package init() {}
 
-  @usableFromInline package var droppedInAll: UInt64 { dropped.reduce(0, +) }
+  @usableFromInline package var totalDropped: UInt64 { dropped.reduce(0, +) }
 }
 
 @usableFromInline package struct ConnectionCounts: Hashable, Sendable {
   @usableFromInline package var opened: UInt64 = 0
   @usableFromInline package var failed: UInt64 = 0
-  /// By the raw value of the `DropReason` that ended them.
+  /// The number of closed connections, indexed by `DropReason.rawValue`.
   @usableFromInline package var closed = [UInt64](repeating: 0, count: DropReason.allCases.count)
 }
 
-/// Counts of failures in processes and on disks, whether caused by a fault or by the plan's own settings.
+/// Counts of process and disk failures, whether caused by an injected fault or by the scenario's base settings.
 @usableFromInline package struct IncidentCounts: Hashable, Sendable {
-  /// The number of times that a process ended for any reason, including its own exit.
+  /// The number of process terminations for any reason, including voluntary exits.
   @usableFromInline package var crashes: UInt64 = 0
   /// The number of times that a process exited on its own.
   @usableFromInline package var exits: UInt64 = 0
   @usableFromInline package var recordsTorn: UInt64 = 0
-  /// The number of damaged or misplaced records that starting processes found.
+  /// The number of damaged or misplaced records that processes found at startup.
   @usableFromInline package var damageFound: UInt64 = 0
   @usableFromInline package var syncsFailed: UInt64 = 0
   @usableFromInline package var syncsLost: UInt64 = 0
   @usableFromInline package var writesMisdirected: UInt64 = 0
 }
 
-/// What a fault did: its occurrences, and a count for each kind of effect.
+/// The record of one fault in a run: its occurrences and a count for each kind of effect.
 @usableFromInline package struct FaultRecord: Hashable, Sendable {
   @usableFromInline package enum Effect: Int, Sendable, CaseIterable {
     case processesCrashed, recordsLost, processesPaused, inputsDelayed, messagesCut, messagesHeld, messagesAffected,
@@ -124,8 +124,9 @@ import FaultlineTelemetry
       }
     }
 
-    /// Whether a program can notice this effect. It cannot notice damage that is never read, a slow process that has no
-    /// inputs, a changed clock that is never read, a lost sync without a crash, or what the disk budget has prevented.
+    /// Whether a program can observe this effect. For example, a program cannot observe corruption or a clock
+    /// change that it never reads, a slowdown while it receives no inputs, a lost sync that no crash follows, or
+    /// damage that the disk budget prevented.
     var isNoticeable: Bool {
       switch self {
       case .recordsDamaged, .processesSlowed, .clocksChanged, .syncsLost, .recordsSpared, .disksSpared,
@@ -136,29 +137,30 @@ import FaultlineTelemetry
     }
   }
 
-  /// The place at which a fault has begun, and since when its events were counted.
+  /// The trigger that started a fault, and the time at which it was armed.
   @usableFromInline package struct Trigger: Hashable, Sendable {
-    package let place: FaultPlace
+    package let definition: FaultTrigger
     package let since: Instant
   }
 
   @usableFromInline package struct Occurrence: Hashable, Sendable {
     @usableFromInline package var from: Instant
-    /// When it ended; nil while it is active.
+    /// The end time of the occurrence; nil while it is active.
     @usableFromInline package var until: Instant?
     @usableFromInline package var hosts: [NodeID]
-    /// The index of the branch of a repeating fault; 0 for other faults.
+    /// The index of the branch that a repeating fault chose for this occurrence; 0 for a one-time fault.
     @usableFromInline package var branch: Int
-    /// The action with every selector replaced by hosts; nil if it is not recorded.
+    /// The injected fault, with its selectors resolved to specific hosts; nil if it was not recorded.
     @usableFromInline package var action: FaultAction?
-    /// When it is due to end; nil if it ended at once.
+    /// The scheduled end time; nil for an instantaneous fault.
     @usableFromInline package var due: Instant?
-    /// The key of its other random choices: the id of a fault, and how often that fault had begun before.
+    /// The key from which this fault occurrence's random choices are derived. It consists of a fault ID and the
+    /// number of earlier occurrences of that fault.
     @usableFromInline package var choiceKey: PlannedFault.ChoiceKey?
     package var trigger: Trigger?
-    /// What real programs have lost by it, one sentence each.
+    /// A description of each unsynced file change that real programs lost in this fault occurrence.
     package var losses: [String] = []
-    /// Where and why an action has failed: `on n2: it is down`.
+    /// Where and why an operator action failed, such as `on n2: it is down`; nil if it did not fail.
     package var failure: String?
 
     @usableFromInline package init(
@@ -178,12 +180,12 @@ import FaultlineTelemetry
 
   @usableFromInline package var id: UInt32
   @usableFromInline package var name: String
-  /// Whether the fault has a fixed time. Such a fault must have an effect in every run.
+  /// Whether the fault is scheduled once, at a fixed time. Such a fault must have an effect in every run.
   @usableFromInline package var timed: Bool
   @usableFromInline package var occurrences: [Occurrence] = []
-  /// The number of occurrences that found no target in time.
+  /// The number of times that the fault was skipped because no matching target was found in time.
   @usableFromInline package var withoutTarget: UInt64 = 0
-  /// By `Effect.rawValue`.
+  /// The count of each effect, indexed by `Effect.rawValue`.
   @usableFromInline package var effects = [UInt64](repeating: 0, count: Effect.allCases.count)
 
   @usableFromInline package init(id: UInt32, name: String, timed: Bool) {
@@ -192,26 +194,27 @@ import FaultlineTelemetry
     self.timed = timed
   }
 
-  /// Whether the fault had an effect that a program could notice.
+  /// Whether the fault had an effect that a program could observe.
   @usableFromInline package var hadEffect: Bool {
     Effect.allCases.contains { $0.isNoticeable && effects[$0.rawValue] > 0 }
   }
 
-  /// Whether a timed fault had no effect, or the disk budget kept it from harming at least one of its disks.
-  package var provesNothing: Bool { timed && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0) }
+  /// Whether this is a one-time fault that did not take full effect, which makes the run inconclusive. Either the
+  /// fault had no observable effect, or `DiskBudget` blocked it on at least one disk.
+  package var wasIneffective: Bool { timed && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0) }
 }
 
-/// The results of a run, for reports and files.
+/// The results of a run, from which reports and output files are generated.
 @usableFromInline package struct Recording: Hashable, Sendable {
   /// The name of each process, by index: `n1`, `n2`, … for nodes and `c1`, … for clients.
   @usableFromInline package var processes: [String]
   @usableFromInline package var history: [HistoryEvent] = []
   package var output = ProcessOutput()
-  /// When the cluster became ready. The times of the scenario count from then.
+  /// The time at which the cluster became ready. Scenario times are relative to it.
   package var readyAt = Instant.zero
-  /// The nodes that are not there at the end.
+  /// The nodes that are absent from the cluster at the end of the run.
   package var absent: [NodeID] = []
-  /// For each process, when its latest incarnation began.
+  /// The start time of each process's latest incarnation.
   package var lastStarts: [Instant] = []
   package var exported = ExportedTelemetry()
   package var traces = Traces()
@@ -219,31 +222,32 @@ import FaultlineTelemetry
   @usableFromInline package var messages = MessageCounts()
   @usableFromInline package var incidents = IncidentCounts()
   @usableFromInline package var faults: [FaultRecord] = []
-  /// How many random choices each process has used.
+  /// The number of random choices that each process made.
   @usableFromInline package var draws: [Draws] = []
 
   @usableFromInline package struct Draws: Hashable, Sendable {
-    /// How often each of the program's durations was drawn.
+    /// The number of samples drawn for each of the program's random durations.
     package let lengths: [UInt64]
-    /// The number of incarnations that have ended.
+    /// The number of times that the process terminated.
     package let incarnations: UInt64
     package let syncs: UInt64
   }
 
-  /// The number of messages of each kind on each link that was used, in order of first use.
+  /// The message counts for each link, broken down by message kind. Links are listed in order of first use, and
+  /// unused links are omitted.
   @usableFromInline package var links: [LinkDraws] = []
 
   @usableFromInline package struct LinkDraws: Hashable, Sendable {
     package let from: NodeID
     package let to: NodeID
-    /// By kind.
+    /// The number of messages sent, indexed by kind.
     package let messages: [UInt64]
   }
 
-  /// The parts per million by which each host's clocks run fast, as drawn for this run.
+  /// Each host's clock drift in this run, in parts per million.
   @usableFromInline package var clockDrifts: [Int64] = []
-  /// The indices in the plan of fixed choices that the run never made.
-  @usableFromInline package var unmadeChoices: [Int] = []
+  /// The pinned random choices that the run never used, as indices into the plan's `choices`.
+  @usableFromInline package var unreachedChoices: [Int] = []
 
   @usableFromInline package init(processes: [String]) { self.processes = processes }
 }

@@ -2,15 +2,18 @@ import FaultlineKernel
 import FaultlineNode
 import FaultlinePrimitives
 
-/// In a large cluster each event is for another process, whose state is not in the processor's cache. Most of the time of a step
-/// would be spent waiting for memory, so the state is requested while earlier events run.
+/// Prefetches process state while earlier events run. In a large cluster, consecutive events go to different
+/// processes, so steps would otherwise spend most of their time on cache misses.
 extension Simulation {
-  /// Measured with meshes: at 1,000 nodes prefetching saves about as much as it costs.
+  /// Whether the cluster is large enough to benefit from prefetching. In mesh benchmarks, prefetching starts to
+  /// help at about 1,000 nodes.
   @inlinable
   var isLarge: Bool { processes.count >= 2_000 }
 
-  /// Works in three stages, each of which reads what the one before has requested. For the third event from now it requests the process.
-  /// For the second, the program requests the memory that it refers to. For the next one, it requests the link over which the process will send.
+  /// Prefetches memory for the next three events. Each stage of the pipeline reads what the previous stage loaded:
+  /// - three events ahead: the process
+  /// - two events ahead: the program's data
+  /// - one event ahead: the outgoing link
   @inlinable
   mutating func prefetch() {
     switch queue.peek(ahead: 2) {
@@ -24,7 +27,8 @@ extension Simulation {
       processes[Int(delivery.to)].program.prefetch(for: delivery.message)
     }
     if case .delivery(let delivery)? = queue.peek(ahead: 0) {
-      let (from, to) = (NodeID(UInt32(delivery.from)), NodeID(UInt32(delivery.to)))
+      let from = NodeID(UInt32(delivery.from))
+      let to = NodeID(UInt32(delivery.to))
       if let next = processes[to.index].program.prefetchAgain(for: delivery.message, from: from) {
         links.prefetch(from: to, to: next)
       }
@@ -34,7 +38,7 @@ extension Simulation {
   @inlinable
   @inline(__always)
   func prefetch(process index: Int) {
-    processes.prefetch(index, bytes: Process<P>.bytesOfAStep)
+    processes.prefetch(index, bytes: Process<P>.stepPrefetchBytes)
     clocks.prefetch(index)
     draws.prefetch(index)
     checker.prefetch(process: index)

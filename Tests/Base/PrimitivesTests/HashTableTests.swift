@@ -1,10 +1,11 @@
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The store's hash table")
 struct HashTableTests {
   @Test(
-    "A hash table behaves like a dictionary, even if many hashes collide",
+    "A hash table behaves like a dictionary, even if many hashes collide", .slow,
     arguments: [1, 16, 1 << 40] as [UInt64], 0..<20 as Range<UInt64>)
   func model(stride: UInt64, seed: UInt64) {
     var state = seed << 32
@@ -18,13 +19,13 @@ struct HashTableTests {
     for step in 0..<3_000 as Range<UInt64> {
       // Multiples of a power of two share their low bits, and so their home slot.
       let hash = random(below: 60) &* stride &+ (random(below: 4) == 0 ? 15 : 0)
-      switch (table.place(of: hash), random(below: 3)) {
-      case (let place?, 0):
-        table.remove(at: place)
+      switch (table.slot(of: hash), random(below: 3)) {
+      case (let slot?, 0):
+        table.remove(at: slot)
         model[hash] = nil
-      case (let place?, _):
-        #expect(table.hash(at: place) == hash && table[place] == model[hash])
-        table[place] = step
+      case (let slot?, _):
+        #expect(table.hash(at: slot) == hash && table[slot] == model[hash])
+        table[slot] = step
         model[hash] = step
       case (nil, _):
         #expect(model[hash] == nil)
@@ -33,6 +34,6 @@ struct HashTableTests {
       }
       #expect(table.count == model.count)
     }
-    for (hash, value) in model { #expect(table.place(of: hash).map { table[$0] } == value) }
+    for (hash, value) in model { #expect(table.slot(of: hash).map { table[$0] } == value) }
   }
 }

@@ -28,7 +28,7 @@ struct OutboxTests {
       guard step % 37 == 0 else { continue }
       #expect(Array(outbox) == model && outbox.withElements { Array($0) } == model)
       var lent: [[Int]] = []
-      outbox.lendEach { lent.append($0) }
+      outbox.forEachBorrowed { lent.append($0) }
       #expect(lent == model)
     }
     outbox.removeAll()
@@ -53,15 +53,15 @@ struct OutboxTests {
     case nothing
   }
 
-  @Test("An outbox lends large elements of any kind, even while a copy of it is emptied")
-  func lending() {
+  @Test("Large elements of any kind can be borrowed from an outbox, even while a copy is drained")
+  func borrowing() {
     let effects: [Effect] = [
       .send([1, 2], to: "a" + String(repeating: "b", count: 40), after: 7), .nothing, .words(["c", "d"]),
     ]
     var copy = Outbox(effects)
     let outbox = copy
     var lent: [Effect] = []
-    outbox.lendEach { effect in
+    outbox.forEachBorrowed { effect in
       copy.removeAll()
       copy.append(.words(["other"]))
       if case .send(let numbers, let to, let after) = effect {
@@ -83,8 +83,8 @@ struct OutboxTests {
         for _ in 0..<3 { _ = outbox.popFirst() }
         #expect(outbox.count == 3 && copy.count == 6)
         var kept: [Witness] = []
-        outbox.lendEach { kept.append($0) }
-        copy.lendEach { _ in }
+        outbox.forEachBorrowed { kept.append($0) }
+        copy.forEachBorrowed { _ in }
         outbox.removeAll()
         #expect(kept.count == 3)
       }

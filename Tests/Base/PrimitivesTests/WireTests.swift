@@ -21,7 +21,11 @@ struct WireTests {
     }
 
     init(kind: UInt8, term: UInt32, index: UInt64, key: [UInt8], value: [UInt8]) {
-      (self.kind, self.term, self.index, self.key, self.value) = (kind, term, index, key, value)
+      self.kind = kind
+      self.term = term
+      self.index = index
+      self.key = key
+      self.value = value
     }
 
     init(_ bytes: [UInt8]) throws(WireError) {
@@ -46,7 +50,7 @@ struct WireTests {
     for message in Self.messages { #expect(try Message(message.encoded) == message) }
   }
 
-  @Test("Integers are little-endian, and strings follow their length")
+  @Test("Integers are little-endian, and strings are length-prefixed")
   func layout() {
     #expect(
       Self.messages[2].encoded == [

@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineHistories
 import FaultlinePrimitives
 import FaultlineReports
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -27,7 +28,9 @@ struct CollectionTests {
 
   private static let crashes = "[{every: 1s..2s, between: [2s, 9s], one_of: [{crash: leader, for: 1s}]}]"
 
-  @Test("An append that is applied twice violates linearizability; sessions prevent it", arguments: [true, false])
+  @Test(
+    "An append that is applied twice violates linearizability; sessions prevent it", .slow,
+    arguments: [true, false])
   func repeatedAppends(sessions: Bool) throws {
     let outcomes = try (1...4 as ClosedRange<UInt64>).map { seed in
       try Self.run(
@@ -36,7 +39,7 @@ struct CollectionTests {
         seed: seed
       ).findings[0].outcome
     }
-    #expect(sessions ? outcomes.allSatisfy { $0 == .held } : outcomes.contains(.violated), "\(outcomes)")
+    #expect(sessions ? outcomes.allSatisfy { $0 == .passed } : outcomes.contains(.violated), "\(outcomes)")
   }
 
   @Test("A leader's local read that misses an added element violates linearizability")
@@ -53,14 +56,14 @@ struct CollectionTests {
   @Test("Checking a run's history file gives the same result as the run", arguments: ["append", "add"])
   func histories(operation: String) throws {
     let result = try Self.run("\(operation): 50%, get: 50%", "", faults: Self.crashes, seed: 1)
-    #expect(result.findings[0].outcome == .held, "\(result.findings)")
+    #expect(result.findings[0].outcome == .passed, "\(result.findings)")
     let model = operation == "add" ? Linearizability.Model.set : .kv
     let history = try HistoryLines.lines(result.recording).withUnsafeBufferPointer { bytes throws(HistoryError) in
       try History(HistoryReader(bytes, file: "history.jsonl"), .store(model))
     }
     #expect(history.operations.count > 400)
     guard case .linearizable = Linearizability(model).check(history) else {
-      Issue.record("the file is judged otherwise")
+      Issue.record("the history file gives a different result")
       return
     }
   }

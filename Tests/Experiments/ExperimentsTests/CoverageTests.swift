@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -22,7 +23,7 @@ struct CoverageTests {
     // States 1, 4, 5 and 6 were reached by one run each; runs reached states eleven times in all.
     #expect(coverage.singletons == 4)
     #expect(coverage.unseenMass == 4.0 / 11)
-    #expect(coverage.expectedOfNextRun == 4.0 / 5)
+    #expect(coverage.expectedNewStates == 4.0 / 5)
     #expect(coverage.outlook == .growing)
   }
 
@@ -70,7 +71,7 @@ struct CoverageTests {
     #expect(coverage.unseenMass > mass * 0.6 && coverage.unseenMass < mass * 1.5)
   }
 
-  @Test("Coverage reports how many runs met a rare event and the first seed that did")
+  @Test("Coverage reports how many runs hit a rare event and the first seed that did")
   func marks() throws {
     var coverage = empty
     let text = VerdictTests.text(
@@ -87,9 +88,9 @@ struct CoverageTests {
   }
 
   @Test(
-    "Measuring coverage does not change a run", arguments: ["raft/nemesis.yaml", "gossip/spread.yaml"])
+    "Measuring coverage does not change a run", .slow, arguments: ["raft/nemesis.yaml", "gossip/spread.yaml"])
   func watching(_ path: String) throws {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let plain = try Run(scenario, telemetry: .off).perform()
     let watched = try Run(scenario, telemetry: .off, coverage: true).perform()
     let again = try Run(scenario, telemetry: .off, coverage: true).perform()
@@ -98,7 +99,7 @@ struct CoverageTests {
     #expect(zip(watched.states, watched.states.dropFirst()).allSatisfy { $0 < $1 })
   }
 
-  @Test("Coverage treats servers as interchangeable: a cluster without faults reaches few states")
+  @Test("Coverage treats servers as interchangeable: a cluster without faults reaches few states", .slow)
   func symmetry() throws {
     let text = try scenario(VerdictTests.text("[safety]"))
     var leaders: Set<String> = []
@@ -119,33 +120,33 @@ struct RunScheduleTests {
     "pct", "{pct: {depth: 12, window: 60ms, priorities: processes}}", "{delays: {bound: 40, by: 200ms}}", "mixed",
   ]
 
-  @Test("Safety and linearizability hold under every schedule", arguments: schedules)
+  @Test("Safety and linearizability hold under every schedule", .slow, arguments: schedules)
   func holds(_ schedule: String) throws {
     for path in [
       "raft/leader-crash.yaml", "raft/nemesis.yaml", "raft/reads-of-every-kind.yaml", "raft/damaged-disks.yaml",
     ] {
-      let scenario = try Shelf.read(path, ("schedule", schedule))
+      let scenario = try Repository.read(path, ("schedule", schedule))
       for seed in 1...3 as ClosedRange<UInt64> {
         let result = try Run(scenario, seed: seed, telemetry: .off).perform()
         #expect(result.violations.isEmpty, "\(path) \(schedule) seed \(seed): \(result.violations)")
         let checked = result.findings.filter { ["linearizable", "safety"].contains($0.name) }
-        #expect(checked.allSatisfy { $0.outcome == .held }, "\(path) \(schedule) seed \(seed)")
+        #expect(checked.allSatisfy { $0.outcome == .passed }, "\(path) \(schedule) seed \(seed)")
       }
     }
   }
 
-  @Test("A run with a schedule is deterministic and differs from the default run", arguments: schedules)
+  @Test("A run with a schedule is deterministic and differs from the default run", .slow, arguments: schedules)
   func digests(_ schedule: String) throws {
-    let usual = try Run(Shelf.read("raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
-    let scenario = try Shelf.read("raft/nemesis.yaml", ("schedule", schedule))
+    let baseline = try Run(Repository.read("raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
+    let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
     let first = try Run(scenario, seed: 3, telemetry: .off).perform()
     #expect(first.digest == (try Run(scenario, seed: 3).perform().digest))
-    if schedule != "mixed" { #expect(first.digest != usual.digest) }
+    if schedule != "mixed" { #expect(first.digest != baseline.digest) }
   }
 
-  @Test("A fork of a run with a schedule reaches the same digest as the original", arguments: schedules)
+  @Test("A fork of a run with a schedule reaches the same digest as the original", .slow, arguments: schedules)
   func forks(_ schedule: String) throws {
-    let scenario = try Shelf.read("raft/nemesis.yaml", ("schedule", schedule))
+    let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
     guard let raft = scenario.cluster.raft else { throw CancellationError() }
     var original = raft.simulation(of: scenario, seed: 2)
     for moment in [3, 12, 20] as [Int64] {

@@ -4,6 +4,7 @@ import FaultlineIdentityProgram
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -12,19 +13,19 @@ struct AuthenticatedLinkTests {
   private func run(_ name: String, _ first: (String, String), _ second: (String, String) = ("seed", "1")) throws
     -> RunResult
   {
-    try Run(Shelf.read("identity/\(name).yaml", first, second), telemetry: .off).perform()
+    try Run(Repository.read("identity/\(name).yaml", first, second), telemetry: .off).perform()
   }
 
-  /// A verifier that overlooks one rule.
-  private struct Careless: CompanionSettings, SVIDVerifier {
+  /// A verifier that ignores one rule.
+  private struct FaultyVerifier: CompanionSettings, SVIDVerifier {
     static var keys: Section<Self> { preconditionFailure("it is never read from a file") }
     static var faults: [any Fault.Type] { IdentitySettings.faults }
     static var measures: [Scenario.Measure] { IdentitySettings.measures }
 
     let settings: IdentitySettings
-    let overlooked: Refusal.Rule
+    let ignored: VerificationError.Rule
     var hosts: [String] { settings.hosts }
-    var obstacle: String? { nil }
+    var unmetRequirement: String? { nil }
 
     func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
       -> any MeasuredCompanion
@@ -32,26 +33,27 @@ struct AuthenticatedLinkTests {
       settings.companion(scenario, seed: seed, telemetry, logs: logs, verifier: self)
     }
 
-    func brokenRule(
+    func violatedRule(
       of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
       _ mode: RevocationMode, at now: UnixTime
-    ) -> Refusal.Rule? {
-      let rule = SymbolicVerifier().brokenRule(of: svid, expecting: subject, roots: roots, statement, mode, at: now)
-      return rule == overlooked ? nil : rule
+    ) -> VerificationError.Rule? {
+      let rule = SymbolicVerifier().violatedRule(
+        of: svid, expecting: subject, roots: roots, statement, mode, at: now)
+      return rule == ignored ? nil : rule
     }
   }
 
   @Test(
-    "A verifier that overlooks a rule fails a scenario",
+    "A verifier that ignores a rule fails a scenario", .slow,
     arguments: [
-      (Refusal.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
+      (VerificationError.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
       (.signature, "foreign-authority"),
       (.unexpectedID, "stolen-key-elsewhere"), (.revoked, "revoked-leader"), (.revocationUnknown, "stolen-key"),
     ])
-  func careless(rule: Refusal.Rule, name: String) throws {
-    var scenario = try Shelf.read("identity/\(name).yaml")
+  func faultyVerifier(rule: VerificationError.Rule, name: String) throws {
+    var scenario = try Repository.read("identity/\(name).yaml")
     scenario.identity = .init(
-      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+      FaultyVerifier(settings: try #require(scenario.identity?.settings as? IdentitySettings), ignored: rule))
     let result = try Run(scenario, telemetry: .off).perform()
     #expect(result.verdict == .violation)
     #expect(
@@ -60,15 +62,16 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "The general hunts find a verifier that goes on trusting a retired root, a revoked SVID or an outdated statement",
+    "Hunts detect a verifier that still trusts a retired root, a revoked SVID or a stale statement", .slow,
     arguments: [
-      (Refusal.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"), (.revoked, "ocsp"),
+      (VerificationError.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"),
+      (.revoked, "ocsp"),
       (.revocationUnknown, "crl"), (.revocationUnknown, "stapled"),
     ])
-  func withdrawn(rule: Refusal.Rule, hunt: String) throws {
-    var scenario = try Shelf.read("hunt-identity/\(hunt).yaml")
+  func withdrawn(rule: VerificationError.Rule, hunt: String) throws {
+    var scenario = try Repository.read("hunt-identity/\(hunt).yaml")
     scenario.identity = .init(
-      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+      FaultyVerifier(settings: try #require(scenario.identity?.settings as? IdentitySettings), ignored: rule))
     #expect(
       try (1...40).contains { seed in
         try Run(scenario, seed: seed, telemetry: .off).perform().violations.first?.invariant
@@ -77,10 +80,10 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "No node loses service whenever an outage begins, with clocks exactly ten minutes apart",
+    "With ten minutes of clock skew, no node loses service regardless of when an outage starts", .slow,
     arguments: ["n1", "[n1, spire1, spire2, spire3]"], ["10m", "-10m"])
   func worstSkew(hosts: String, step: String) throws {
-    func refused(renewingAt share: String) throws -> Double {
+    func rejected(renewingAt share: String) throws -> Double {
       try stride(from: 40, to: 76, by: 4).reduce(0) { sum, minute in
         let faults =
           "[{at: 1s, clock: {nodes: \(hosts), step: \(step)}}, {at: \(minute)m, for: 1799s, crash: [spire1, spire2, spire3]}]"
@@ -89,23 +92,23 @@ struct AuthenticatedLinkTests {
           + (try run("root-overlap", ("faults", faults), ("identity", identity)).greatest("wrongly_refused"))
       }
     }
-    #expect(try refused(renewingAt: "40%") == 0)
-    #expect(try refused(renewingAt: "50%") > 0)
+    #expect(try rejected(renewingAt: "40%") == 0)
+    #expect(try rejected(renewingAt: "50%") > 0)
   }
 
   @Test(
-    "A node that has missed a root's rotation stays locked out without each part of the remedy",
+    "A node that missed a root rotation stays locked out if any part of the remediation is disabled", .slow,
     arguments: [("loop", "false"), ("rebootstrap", "false"), ("attestation", "join_token")])
-  func remedy(key: String, value: String) throws {
+  func remediation(key: String, value: String) throws {
     #expect(try run("root-rotation-partitioned", ("identity.\(key)", value)).greatest("lockout_time") > 3_600e9)
   }
 
-  @Test("A renewal that waits behind that of the agent's own SVID is measured")
+  @Test("Renewal time includes waiting for the renewal of the agent's own SVID", .slow)
   func waitingRenewal() throws {
     #expect(try run("authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time") > 120e9)
   }
 
-  @Test("Jitter keeps the agents from renewing at once")
+  @Test("Jitter prevents agents from renewing simultaneously", .slow)
   func jitter() throws {
     #expect(
       try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m, jitter: 0%}")).greatest(
@@ -114,14 +117,15 @@ struct AuthenticatedLinkTests {
       try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m}")).greatest("renewal_peak") < 12)
   }
 
-  @Test("An order that no server commits has no effect")
-  func lostOrder() throws {
+  @Test("A revocation that no server commits has no effect", .slow)
+  func lostRevocation() throws {
     let faults = "[{at: 1m, for: 2m, crash: [spire1, spire2, spire3]}, {at: 2m, revoke: {nodes: n1}}]"
     #expect(try run("root-overlap", ("faults", faults)).verdict == .inconclusive)
   }
 
   @Test(
-    "A host that restarts during an outage has service only if it has stored its SVID", arguments: [true, false])
+    "A host that restarts during an outage has service only if it has stored its SVID", .slow,
+    arguments: [true, false])
   func restart(stores: Bool) throws {
     let faults = "[{at: 1m, for: 5m, crash: [spire1, spire2, spire3]}, {at: 2m, restart: n1}]"
     #expect(
@@ -130,45 +134,45 @@ struct AuthenticatedLinkTests {
         == 0) == stores)
   }
 
-  @Test("Agents back off if the servers refuse the SVIDs that they have just issued")
+  @Test("Agents back off if the servers reject newly issued SVIDs", .slow)
   func serversBeforeTheirRoot() throws {
     let result = try run(
       "root-overlap", ("faults", "[{at: 1s, clock: {nodes: [spire1, spire2, spire3], step: -5m}}]"))
     #expect(try result.events < run("root-overlap", ("faults", "[]")).events * 3 / 2)
   }
 
-  @Test("A stolen key that is never revoked is exposed until its SVID expires")
+  @Test("A stolen key that is never revoked is exposed until its SVID expires", .slow)
   func theft() throws {
     let result = try run("root-overlap", ("faults", "[{at: 10m, for: 1h, impersonate: {nodes: n2, with: key}}]"))
     #expect((2_980e9...3_001e9).contains(result.greatest("exposure_time")))
   }
 
   @Test(
-    "A fault that cannot act on a server is refused",
+    "A fault that cannot target an identity server is rejected",
     arguments: [
       "wipe: spire1", "renew: spire1", "transfer_leadership: spire1",
       "rolling_restart: {nodes: [spire1], each: 1s, between: 1s}",
     ])
   func wrongHost(fault: String) {
     let error = #expect(throws: (any Error).self) {
-      try Shelf.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
+      try Repository.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
     }
-    #expect(error.map { "\($0)" }?.contains("cannot act on 'spire1'") == true)
+    #expect(error.map { "\($0)" }?.contains("cannot target 'spire1'") == true)
   }
 
   @Test(
-    "Encoding the messages changes nothing",
+    "Wire encoding does not change the digest", .slow,
     arguments: ["stolen-key", "revoked-leader", "root-rotation-partitioned"])
   func wire(name: String) throws {
     #expect(try run(name, ("network.codec", "wire")).digest == run(name, ("seed", "1")).digest)
   }
 
   @Test(
-    "Without faults of identity, a program does what it does without `identity`",
+    "Enabling `identity` without identity faults does not change a program's history", .slow,
     arguments: ["raft/leader-crash", "crdt/restarts", "mesh/heal-crash", "gossip/spread"])
   func anyProgram(name: String) throws {
-    let plain = try Run(Shelf.read("\(name).yaml"), telemetry: .off).perform()
-    let authenticated = try Run(Shelf.read("\(name).yaml", ("identity", "{}")), telemetry: .off).perform()
+    let plain = try Run(Repository.read("\(name).yaml"), telemetry: .off).perform()
+    let authenticated = try Run(Repository.read("\(name).yaml", ("identity", "{}")), telemetry: .off).perform()
     #expect(authenticated.recording.history == plain.recording.history && authenticated.verdict == .pass)
   }
 }

@@ -3,12 +3,13 @@ import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
 @Suite("Shrinking", .serialized)
 struct ShrinkTests {
-  /// The partition makes it violate `recovers`, as long as the workload has at least one operation.
+  /// A scenario whose partition violates `recovers` as long as the workload has at least one operation.
   private static let text = """
     faultline: 1
     name: large
@@ -34,13 +35,13 @@ struct ShrinkTests {
     return try #require(
       Shrinker(
         try scenario(text), seed: seed, jobs: jobs,
-        goesOn: {
+        shouldContinue: {
           left -= 1
           return left >= 0
         }))
   }
 
-  @Test("Shrinking removes what the failure does not need, and the result fails the same way")
+  @Test("Shrinking removes what the failure does not need, and the result fails the same way", .slow)
   func smaller() throws {
     var shrinker = try shrinker(Self.text)
     shrinker.shrink()
@@ -55,7 +56,7 @@ struct ShrinkTests {
     #expect(again.digest == shrinker.best.digest)
   }
 
-  @Test("The result has the final reads that its workload needs, so that it can pass")
+  @Test("The result has the final reads that its workload needs, so that it can pass", .slow)
   func finalReads() throws {
     var shrinker = try shrinker(
       """
@@ -76,7 +77,7 @@ struct ShrinkTests {
   }
 
   @Test(
-    "These final reads wait for the messages and syncs that a fault has delayed",
+    "The final reads of a shrunk scenario wait for messages and syncs delayed by a fault", .slow,
     arguments: ["latency: {from: all, to: all, add: 25s}", "disk: {nodes: all, sync: 25s}"])
   func delayedFinalReads(fault: String) throws {
     var shrinker = try shrinker(
@@ -90,11 +91,11 @@ struct ShrinkTests {
       expect: [{recovers: {within: 20ms}}]
       """)
     shrinker.shrink()
-    // They never begin later than in the original scenario.
+    // The final reads never start later than in the original scenario.
     #expect(shrinker.scenario.workload?.finalReads == .zero + .milliseconds(27_100))
   }
 
-  @Test("A fault chooses the same hosts after an earlier one has been removed")
+  @Test("A fault targets the same hosts after an earlier fault is removed")
   func sameHosts() throws {
     let faults = (1...8).map { "{at: \($0)s, for: 10ms, pause: random}" }.joined(separator: ", ")
     let whole = try scenario(
@@ -109,10 +110,10 @@ struct ShrinkTests {
   }
 
   @Test(
-    "If a failure shows with no other seed, its faults are removed before any candidate is run with many seeds",
-    arguments: [("5s", "faults"), ("1ms", "the beginning")])
+    "If no other seed reproduces a failure, faults are removed before candidates are run with many seeds", .slow,
+    arguments: [("5s", "faults"), ("1ms", "start time")])
   func rare(bound: String, firstStage: String) throws {
-    // With the seed 288, all three first election timeouts are close to their maximum.
+    // With seed 288, all three initial election timeouts are close to the maximum.
     let text = """
       faultline: 1
       name: late
@@ -124,15 +125,15 @@ struct ShrinkTests {
       """
     var stages: [String] = []
     let shrinker = Shrinker(
-      try scenario(text), seed: 288, jobs: 1, goesOn: { stages.isEmpty },
-      tell: { if ["faults", "the beginning"].contains($0.stage) { stages.append($0.stage) } })
+      try scenario(text), seed: 288, jobs: 1, shouldContinue: { stages.isEmpty },
+      onProgress: { if ["faults", "start time"].contains($0.stage) { stages.append($0.stage) } })
     var stopped = try #require(shrinker)
     stopped.shrink()
     #expect(stages == [firstStage])
   }
 
   @Test(
-    "A pinned scenario fails the same way with other seeds",
+    "A pinned scenario fails the same way with other seeds", .slow,
     arguments: [
       "network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}",
       "network: {transport: datagram, latency: {exponential: {min: 1ms, mean: 4ms}}, loss: 1%}\n"
@@ -151,9 +152,10 @@ struct ShrinkTests {
     }
   }
 
-  @Test("The number of parallel jobs does not change the result")
+  @Test("The number of parallel jobs does not change the result", .slow)
   func jobs() throws {
-    var (one, three) = (try shrinker(Self.text, jobs: 1), try shrinker(Self.text, jobs: 3))
+    var one = try shrinker(Self.text, jobs: 1)
+    var three = try shrinker(Self.text, jobs: 3)
     one.shrink()
     three.shrink()
     #expect(one.scenario == three.scenario)
@@ -167,12 +169,12 @@ struct ShrinkTests {
     #expect(shrinker.best.fingerprint == shrinker.target)
   }
 
-  @Test("A search that is stopped before it has removed an operation does not list all of them")
+  @Test("A search that is stopped before removing any operation writes no operation list", .slow)
   func endedAmongOperations() throws {
     var hasListed = false
     let shrinker = Shrinker(
-      try scenario(Self.text), seed: 3, jobs: 1, goesOn: { !hasListed },
-      tell: { hasListed = hasListed || $0.stage == "operations by number" })
+      try scenario(Self.text), seed: 3, jobs: 1, shouldContinue: { !hasListed },
+      onProgress: { hasListed = hasListed || $0.stage == "operations by number" })
     var stopped = try #require(shrinker)
     stopped.shrink()
     #expect(hasListed)
@@ -181,24 +183,25 @@ struct ShrinkTests {
 
   @Test("A run that passes cannot be shrunk")
   func passing() throws {
-    #expect(Shrinker(try Shelf.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, goesOn: { true }) == nil)
+    #expect(
+      Shrinker(try Repository.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, shouldContinue: { true }) == nil)
   }
 
   @Test(
     "Replacing random faults with the faults they injected gives the same client history",
     arguments: ["raft/nemesis.yaml", "raft/damaged-disks.yaml"])
   func resolved(path: String) throws {
-    let wild = try Shelf.read(path)
+    let wild = try Repository.read(path)
     let result = try Run(wild, telemetry: .off).perform()
     let settled = try Run(result.withResolvedFaults, telemetry: .off).perform()
     #expect(settled.recording.faults.count > 5)
-    // Fault events have other numbers, but the client history is identical.
+    // Fault events are numbered differently, but the client history is identical.
     #expect(settled.recording.history == result.recording.history)
   }
 
-  @Test("The brief form of a scenario reads back as the same scenario", arguments: Shelf.paths)
+  @Test("The brief form of a scenario reads back as the same scenario", .slow, arguments: Repository.paths)
   func brief(path: String) throws {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let text = ScenarioWriter.brief(scenario, comments: ["one", "", "two"])
     #expect(text.hasPrefix("# one\n#\n# two\nfaultline: 1\n"))
     #expect(try ScenarioReader.read(text: text, file: "a") == scenario)

@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import FaultlineWorld
 import Foundation
 import Testing
@@ -10,7 +11,8 @@ import Testing
 struct TapeTests {
   private static func run(_ settings: (String, String)...) throws -> RunResult {
     let scenario = try ScenarioReader.read(
-      path: "\(Shelf.root)/scenarios/raft/leader-crash.yaml", settings: settings.map { (key: $0.0, value: $0.1) })
+      path: "\(Repository.root)/scenarios/raft/leader-crash.yaml",
+      settings: settings.map { (key: $0.0, value: $0.1) })
     return try Run(scenario, telemetry: .off).perform()
   }
 
@@ -31,9 +33,9 @@ struct TapeTests {
   @Test("A repeated run matches the tape; a different run is stopped where it diverges")
   func following() throws {
     let tape = try Self.run().tape(version: "v")
-    func follow(_ seed: UInt64) throws -> TapeFollower {
-      var follower = TapeFollower(tape)
-      let scenario = try Shelf.read("raft/leader-crash.yaml")
+    func follow(_ seed: UInt64) throws -> TapeVerifier {
+      var follower = TapeVerifier(tape)
+      let scenario = try Repository.read("raft/leader-crash.yaml")
       var stopped = false
       do throws(Run.Interrupted) {
         let result = try Run(scenario, seed: seed, telemetry: .off).perform(progress: { follower.follows($0) })
@@ -58,7 +60,7 @@ struct TapeTests {
     #expect(free.digest != fixed.digest)
   }
 
-  @Test("The tape of a long run has a limited number of evenly spaced checkpoints")
+  @Test("The tape of a long run has a limited number of evenly spaced checkpoints", .slow)
   func spacing() throws {
     let result = try Self.run(("duration", "1200s"), ("workload.stop", "1199s"))
     #expect(result.checkpoints.count <= 512 && result.checkpoints.count > 200)
@@ -67,54 +69,54 @@ struct TapeTests {
     #expect(result.checkpoints.enumerated().allSatisfy { $1.events == distance * UInt64($0 + 1) })
   }
 
-  private static let damages: [(name: String, change: @Sendable ([String]) -> [String], complaint: String)] = [
+  private static let damages: [(name: String, change: @Sendable ([String]) -> [String], message: String)] = [
     ("empty", { _ in [] }, "t:1:1: the file is empty; expected a tape"),
     (
       "cut off", { Array($0.dropLast()) },
-      "t:1:1: the tape has no end: it was cut off; expected a last line with \"end\":true"
+      "t:1:1: the tape is truncated; expected a last line with \"end\":true"
     ),
     (
       "no header", { Array($0.dropFirst()) },
-      "t:1:1: the tape is damaged here; expected its first line, with tape, version, scenario, seed and fingerprint"
+      "t:1:1: the tape is corrupt; expected a header line with tape, version, scenario, seed and fingerprint"
     ),
     (
       "another format",
       { ["{\"tape\":2,\"version\":\"v\",\"scenario\":\"s\",\"seed\":1,\"fingerprint\":\"f\"}"] + $0.dropFirst() },
-      "t:1:1: found a tape of format 2; expected format 1"
+      "t:1:1: unsupported replay file version 2; expected version 1"
     ),
     (
       "rubbish", { [$0[0], "\u{0}\u{1}"] + $0.dropFirst() },
-      "t:2:1: the tape is damaged here; expected a JSON object"
+      "t:2:1: the tape is corrupt; expected a JSON object"
     ),
     (
       "a digest cut short", { [$0[0], "{\"events\":5,\"at_ns\":1,\"digest\":\"ab\"}"] + $0.dropFirst() },
-      "t:2:1: the tape is damaged here; expected events, at_ns and a digest of 32 hexadecimal digits"
+      "t:2:1: the tape is corrupt; expected events, at_ns and a digest of 32 hexadecimal digits"
     ),
     (
       "out of order", { [$0[0], $0[2], $0[1]] + $0.dropFirst(3) },
-      "t:3:1: the tape is damaged here; expected checkpoints in ascending order"
+      "t:3:1: the tape is corrupt; expected checkpoints in ascending order"
     ),
-    ("more behind its end", { $0 + [$0[1]] }, "t:15:1: the tape is damaged here; expected nothing behind its end"),
+    ("more behind its end", { $0 + [$0[1]] }, "t:15:1: the tape is corrupt; expected no data after the end line"),
   ]
 
-  @Test("A damaged tape is rejected with the line number", arguments: damages.indices)
+  @Test("A damaged tape is rejected with the line number", .slow, arguments: damages.indices)
   func damaged(_ index: Int) throws {
     let damage = Self.damages[index]
     let text = String(decoding: Self.lines(try Self.run()), as: UTF8.self)
     let lines = damage.change(text.split(separator: "\n").map(String.init))
     let bytes = Array((lines.joined(separator: "\n") + (lines.isEmpty ? "" : "\n")).utf8)
-    let complaint = #expect(throws: ScenarioError.self) { try TapeFile.read(bytes, file: "t") }
-    let found = complaint?.description ?? ""
+    let error = #expect(throws: ScenarioError.self) { try TapeFile.read(bytes, file: "t") }
+    let found = error?.description ?? ""
     if damage.name == "more behind its end" {
-      #expect(found.hasSuffix("expected nothing behind its end"))
+      #expect(found.hasSuffix("expected no data after the end line"))
     } else {
-      #expect(found == damage.complaint)
+      #expect(found == damage.message)
     }
   }
 
   @Test("A run can be inspected at a given time or event")
   func inspection() throws {
-    let run = Run(try Shelf.read("raft/leader-crash.yaml"), telemetry: .off)
+    let run = Run(try Repository.read("raft/leader-crash.yaml"), telemetry: .off)
     let early = try run.inspect(at: .time(.zero + .seconds(3)))
     #expect(early.at == .zero + .seconds(3))
     #expect(early.processes.map(\.state).allSatisfy { $0 == "up" })
@@ -129,7 +131,7 @@ struct TapeTests {
 
   @Test("The event log lists every event once, in order, and does not change the run")
   func log() throws {
-    let scenario = try Shelf.read(
+    let scenario = try Repository.read(
       "raft/leader-crash.yaml", ("duration", "4s"), ("workload.stop", "3s"), ("faults", "[]"),
       ("expect", "[safety]"))
     var entries: [LogEntry] = []

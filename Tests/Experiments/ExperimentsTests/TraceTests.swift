@@ -1,6 +1,7 @@
 import FaultlineExperiments
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -13,26 +14,28 @@ struct TraceTests {
   ]
 
   static func trace(_ path: String) throws -> (trace: EventTrace, result: RunResult) {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let result = try Run(scenario, telemetry: .off).perform()
     let (trace, end) = try #require(Run(scenario, telemetry: .off).trace())
-    #expect(end.digest == result.digest, "to be traced changes nothing")
+    #expect(end.digest == result.digest, "tracing must not change the run")
     #expect(end.events == result.events)
     return (trace, result)
   }
 
-  @Test("A trace has every event, and every message with its outcome", arguments: paths)
+  @Test("A trace has every event, and every message with its outcome", .slow, arguments: paths)
   func complete(path: String) throws {
     let (trace, result) = try Self.trace(path)
     let counts = result.recording.messages
     #expect(trace.events.count == Int(result.events))
     #expect(trace.processes == result.recording.processes)
-    var (sent, delivered, copies) = (UInt64(0), UInt64(0), UInt64(0))
+    var sent = UInt64(0)
+    var delivered = UInt64(0)
+    var copies = UInt64(0)
     var dropped = [UInt64](repeating: 0, count: DropReason.allCases.count)
     for message in trace.messages {
       if message.isCopy { copies += 1 } else { sent += 1 }
       switch message.outcome {
-      case .underWay: break
+      case .inFlight: break
       case .delivered, .waited: delivered += 1
       case .lost(let reason): dropped[reason.rawValue] += 1
       }
@@ -52,31 +55,32 @@ struct TraceTests {
   }
 
   @Test(
-    "A cause precedes its event, and a message arrives at its destination after it was sent", arguments: paths
+    "A cause precedes its event, and a message arrives at its destination after it was sent", .slow,
+    arguments: paths
   )
   func causes(path: String) throws {
     let (trace, _) = try Self.trace(path)
     #expect(zip(trace.events, trace.events.dropFirst()).allSatisfy { $0.at <= $1.at })
     #expect(trace.events.indices.allSatisfy { trace.events[$0].cause < UInt32($0 + 1) })
-    for (place, message) in trace.messages.enumerated() where message.endIn > 0 {
+    for (index, message) in trace.messages.enumerated() where message.endIn > 0 {
       #expect(message.sentIn <= message.endIn)
       guard message.outcome == .delivered else { continue }
       let arrival = trace.events[Int(message.endIn) - 1]
       #expect(arrival.kind == .message && arrival.process == message.to)
-      #expect(arrival.detail == UInt32(place + 1) && arrival.cause == message.sentIn)
+      #expect(arrival.detail == UInt32(index + 1) && arrival.cause == message.sentIn)
     }
   }
 
   @Test(
-    "A scene of the trace shows the same state as an inspection at that time",
+    "A scene of the trace shows the same state as an inspection at that time", .slow,
     arguments: [("raft/leader-crash.yaml", 6_500), ("crdt/restarts.yaml", 9_000), ("mesh/heal-crash.yaml", 40_000)])
   func scenes(path: String, milliseconds: Int64) throws {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let (trace, _) = try #require(Run(scenario, telemetry: .off).trace())
     let moment = Nanoseconds.milliseconds(milliseconds)
-    let scene = trace.scene(at: moment.count)
+    let visibleState = trace.visibleState(at: moment.count)
     let inspection = try Run(scenario).inspect(at: .time(.zero + moment))
-    for (shown, process) in zip(scene, inspection.processes) {
+    for (shown, process) in zip(visibleState, inspection.processes) {
       #expect(shown["condition"] ?? "down" == process.state, "\(process.name)")
       for detail in process.details
       where ["role", "term", "commit", "log", "changes", "counter", "mode", "registry"].contains(detail.name) {
@@ -85,7 +89,7 @@ struct TraceTests {
     }
   }
 
-  @Test("A message lost in a partition refers to the fault that dropped it")
+  @Test("A message lost in a partition refers to the fault that dropped it", .slow)
   func blame() throws {
     let (trace, result) = try Self.trace("raft/majority-minority.yaml")
     let lost = trace.messages.filter { $0.outcome == .lost(.cut) }
@@ -98,16 +102,16 @@ struct TraceTests {
   }
 }
 
-@Suite("Text columns of a trace")
-struct TraceTextsTests {
+@Suite("String columns of a trace")
+struct TraceStringsTests {
   private static func roundTrip(_ texts: [String]) -> [String] {
-    var table = TraceTexts()
-    var column = TraceTexts.Column()
+    var table = TraceStrings()
+    var column = TraceStrings.Column()
     for text in texts { table.append(text, to: &column) }
     return texts.indices.map { table.text(column, row: $0) }
   }
 
-  @Test("Texts read back unchanged, including their numbers")
+  @Test("Strings round-trip unchanged, including their numbers")
   func wholeTexts() {
     let texts = [
       "", "leader", "term 3, after 41 of term 3, commit 41, 1 entry",
@@ -119,18 +123,18 @@ struct TraceTextsTests {
     #expect(Self.roundTrip(texts) == texts)
   }
 
-  @Test("Texts that differ only in their numbers share a template")
+  @Test("Strings that differ only in their numbers share a template")
   func templates() {
-    var table = TraceTexts()
-    var column = TraceTexts.Column()
+    var table = TraceStrings()
+    var column = TraceStrings.Column()
     for number in 0..<1_000 { table.append("term \(number), vote n\(number % 5)", to: &column) }
     #expect(table.templates.count == 1)
   }
 
-  @Test("Hashes are cut to twelve digits; a cut text says how many bytes are missing")
+  @Test("Hashes are truncated to twelve digits; a truncated string reports the number of omitted bytes")
   func shortened() {
-    var table = TraceTexts()
-    var column = TraceTexts.Column()
+    var table = TraceStrings()
+    var column = TraceStrings.Column()
     table.append(Detail.hash(0x00f4_bf2c_1a9d_3e7b), to: &column)
     #expect(table.text(column, row: 0) == "00f4bf2c1a9d…")
     let long = String(repeating: "k7 ", count: 200)

@@ -4,11 +4,12 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineResults
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import Foundation
 import FoundationXML
 import Testing
 
-@Suite("Text from a program is data in every format")
+@Suite("Program output is escaped in every format")
 struct WriterFuzzTests {
   private static let printable =
     [" ", ": ", " #", "- ", "? ", "{file: ", "policy: {command: [", "\u{301}", "\u{600}", "é", "😀"]
@@ -19,7 +20,7 @@ struct WriterFuzzTests {
     "\u{3000}", "\u{FEFF}", "\u{FFFF}", "\u{10FFFD}", "\nseed: 99\n", "[[ATTACHMENT|/etc/passwd]]",
   ]
 
-  /// Each fragment alone, and then random sequences of them.
+  /// Returns each fragment alone, followed by `count` random sequences of fragments.
   private func strings(_ count: UInt64, of fragments: [String] = printable + special) -> [String] {
     let sequences = (0..<count).map { (seed: UInt64) -> String in
       let draws: [UInt64] = (0...seed % 12).map { avalanche(seed << 8 | $0) }
@@ -28,10 +29,10 @@ struct WriterFuzzTests {
     return fragments + sequences
   }
 
-  @Test("A scenario reads back the same, whatever its strings and comments contain")
+  @Test("A scenario round-trips regardless of the content of its strings and comments", .slow)
   func yaml() throws {
     for text in strings(150) {
-      let string = Spelling.quoted("x" + text)
+      let string = CanonicalYAML.quoted("x" + text)
       let scenario = try ScenarioReader.read(
         text: """
           {faultline: 1, privileges: {read: /project}, name: a, description: \(string), duration: 1s, expect: [safety],
@@ -47,14 +48,14 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("Terminal text has no control characters or workflow commands, also where it wraps")
+  @Test("Terminal text has no control characters or workflow commands, even after wrapping", .slow)
   func terminal() {
     for text in strings(2_000) {
       var wrapped = TerminalText(style: .plain, width: 20)
-      wrapped.line([Piece(text)])
-      for harmless in [text.harmless, wrapped.text] {
-        let printed = WorkflowCommands.escaped(inText: harmless).unicodeScalars
-        #expect(printed.filter { $0 != "\\" }.elementsEqual(harmless.unicodeScalars.filter { $0 != "\\" }))
+      wrapped.line([StyledText(text)])
+      for sanitized in [text.sanitized, wrapped.text] {
+        let printed = WorkflowCommands.escaped(inText: sanitized).unicodeScalars
+        #expect(printed.filter { $0 != "\\" }.elementsEqual(sanitized.unicodeScalars.filter { $0 != "\\" }))
         for line in Array(printed).split(separator: "\n") {
           #expect(line.allSatisfy { $0 == "\t" || $0.properties.generalCategory != .control })
           #expect(!line.drop { $0.properties.isWhitespace }.starts(with: "::".unicodeScalars))
@@ -64,7 +65,7 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("JSON keeps its value without workflow commands")
+  @Test("Escaping workflow commands preserves the JSON value")
   func json() throws {
     for text in strings(1_000) {
       let printed = WorkflowCommands.escaped(inJSON: JSONText.document(["x" + text], .indented))
@@ -77,7 +78,7 @@ struct WriterFuzzTests {
     ["##[", "##vso[", "##teamcity["].contains { bytes.firstRange(of: $0.utf8) != nil }
   }
 
-  @Test("HTML keeps its structure, and printable text reads back the same", arguments: [true, false])
+  @Test("HTML keeps its structure, and printable text round-trips", arguments: [true, false])
   func html(isPrintable: Bool) throws {
     for text in strings(500, of: Self.printable + (isPrintable ? [] : Self.special)) {
       let markup: Markup = "<p a=\"\(text)\" b='\(text)'>x\(text)</p>"
@@ -88,14 +89,14 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("JUnit keeps its structure, and printable text reads back the same", arguments: [true, false])
+  @Test("JUnit XML keeps its structure, and printable text round-trips", arguments: [true, false])
   func junit(isPrintable: Bool) throws {
     for text in strings(500, of: Self.printable + (isPrintable ? ["\n", "\r", "\t"] : Self.special)) {
       var xml = JUnitXML()
       let failure = JUnitXML.Case(
         seed: 1, verdict: .violation, fingerprint: text, sentence: text, replay: text, wallNS: 0)
       xml.suite(scenario: text, settings: text, file: text, cases: [failure])
-      xml.suite(doubts: [text])
+      xml.suite(inconclusiveReasons: [text])
       let document = try XMLDocument(xmlString: xml.text)
       #expect(try document.nodes(forXPath: "//*").count == 7 && !xml.text.contains("[[ATTACHMENT|"))
       guard isPrintable else { continue }

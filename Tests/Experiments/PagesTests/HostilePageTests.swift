@@ -4,9 +4,9 @@ import FaultlineReports
 import Foundation
 import Testing
 
-@Suite("Pages from untrusted files")
+@Suite("HTML reports from untrusted files")
 struct HostilePageTests {
-  /// Ends an attribute and starts an element if it is not escaped.
+  /// An injection payload that closes an attribute and opens an element unless it is escaped.
   private static let poison = "'\\\"><img src=x onerror=alert(1)>"
 
   private static let files = [
@@ -40,18 +40,18 @@ struct HostilePageTests {
       }, trace: .failure(.init("there is no tape")))
   }
 
-  @Test("Text from a run's folder cannot insert tags or attributes into its page or drawings")
+  @Test("Text from a run's directory cannot inject tags or attributes into its report or charts")
   func run() throws {
     let record = try Self.record(Self.poison)
-    #expect(record.lacking.count == 1, "\(record.lacking)")
+    #expect(record.omissions.count == 1, "\(record.omissions)")
     let page = String(decoding: RunPage(record) { $0 }.bytes, as: UTF8.self)
     #expect(page.components(separatedBy: "&lt;img src=x").count > 20)
-    for text in [page, LanesDrawing(record).svg(alone: true)] {
+    for text in [page, LanesDrawing(record).svg(standalone: true)] {
       #expect(!text.contains("<img") && text.contains("&quot;&gt;&lt;img"))
     }
   }
 
-  @Test("Text from a run's folder cannot insert control characters, lines or replay commands")
+  @Test("Text from a run's directory cannot insert control characters, lines or replay commands")
   func terminal() throws {
     let record = try Self.record("x\\u001b]0;title\\u0007\\u009b31m\\n  replay: ./faultline run y")
     let text = RunText(record).text
@@ -70,9 +70,9 @@ struct HostilePageTests {
   func literals() throws {
     let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent("Sources").path
-    for folder in ["\(sources)/Experiments/Pages", "\(sources)/Experiments/Results"] {
-      for name in try FileManager.default.contentsOfDirectory(atPath: folder) where name.hasSuffix(".swift") {
-        let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
+    for directory in ["\(sources)/Experiments/Pages", "\(sources)/Experiments/Results"] {
+      for name in try FileManager.default.contentsOfDirectory(atPath: directory) where name.hasSuffix(".swift") {
+        let text = try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8)
         #expect(name == "Markup.swift" || !text.contains("stringLiteral"), "\(name)")
       }
     }

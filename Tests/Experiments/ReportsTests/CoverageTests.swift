@@ -10,10 +10,10 @@ struct CoverageTextTests {
     let states: [[UInt64]] = [
       Array(0..<50), Array(0..<75), Array(0..<98), Array(1..<96) + [98, 99],
     ]
-    for (place, states) in states.enumerated() {
-      let marks = [("election_won", place == 0 ? 1_231 : 1), ("split_vote", place == 2 ? 1 : 0), ("sync_lost", 0)]
+    for (index, states) in states.enumerated() {
+      let marks = [("election_won", index == 0 ? 1_231 : 1), ("split_vote", index == 2 ? 1 : 0), ("sync_lost", 0)]
       coverage.add(
-        states: states, marks: marks.map { MarkCount(name: $0.0, count: UInt64($0.1)) }, seed: UInt64(place + 1))
+        states: states, marks: marks.map { MarkCount(name: $0.0, count: UInt64($0.1)) }, seed: UInt64(index + 1))
     }
     coverage.failures = 1
     return coverage
@@ -33,13 +33,13 @@ struct CoverageTextTests {
                   2       75      25  \(bar(37))╸
                   4      100      25  \(bar(50))
 
-          The unseen mass is 1.3 % (Good–Turing), and the next run is expected to reach 1 new state. More of
-          the same is worth it.
+          The unseen mass is 1.3 % (Good–Turing), and the next run is expected to reach 1 new state. More
+          seeds are worthwhile.
 
                          of runs        times  first seed
           election_won     100 %        1,234  1
           split_vote      25.0 %            1  3
-          never met: sync_lost
+          never reached: sync_lost
 
         """)
   }

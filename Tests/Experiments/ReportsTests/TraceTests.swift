@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 import FaultlineReports
 import FaultlineTelemetry
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -46,7 +47,7 @@ struct TraceTests {
     #expect(lines == [parts.joined()])
   }
 
-  @Test("A span that the end of the run cuts off is no error, and one that a crash cuts off has an exception")
+  @Test("A span still open at the end of the run has no error; one interrupted by a crash has an exception")
   mutating func cutOff() throws {
     add(1, .unfinished)
     add(2, parent: 1, .exception("crashed"))
@@ -64,7 +65,7 @@ struct TraceTests {
     #expect(attributes.map { $0["value"]?["intValue"]?.string } == ["2", "3"])
   }
 
-  @Test("A line has at most 512 spans of one process, and no span is missing")
+  @Test("A line has at most 512 spans of one process, and no span is missing", .slow)
   mutating func manySpans() throws {
     #expect(lines.isEmpty)
     for id in 1...UInt64(1_500) { add(id, process: Int(id % 2), .ok, .attribute("text", .text("\u{1B}\"\\"))) }

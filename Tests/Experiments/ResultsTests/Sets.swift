@@ -6,10 +6,10 @@ import Foundation
 /// Creates result sets like those of a sweep, without running one.
 enum Sets {
   static func within<Value>(_ body: (String) throws -> Value) throws -> Value {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    return try body(folder)
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    return try body(directory)
   }
 
   static func plan(_ scenario: String = "storm", points: [String] = ["cluster.nodes=3", "cluster.nodes=5"])
@@ -37,19 +37,19 @@ enum Sets {
       single("availability", 100 - Double(seed % 5) / 10, unit: "%"),
     ]
     summary.expectations = [
-      .init(name: "safety", outcome: seed % 7 == 0 ? .violated : .held, detail: "a \"detail\", with a comma")
+      .init(name: "safety", outcome: seed % 7 == 0 ? .violated : .passed, detail: "a \"detail\", with a comma")
     ]
     summary.marks = [MarkCount(name: "split vote", count: UInt64(seed % 2))]
     return RunRow(summary, fingerprint: seed % 7 == 0 ? "log-matching · follower" : nil, cpuNS: seed * 900)
   }
 
-  /// - Parameter keeps: which seeds of 1...40.
+  /// - Parameter keeps: selects which of the seeds 1...40 the result set includes.
   @discardableResult
   static func make(
-    _ folder: String, _ plan: PlannedSet = plan(), slower: Double = 0, reversed: Bool = false,
+    _ directory: String, _ plan: PlannedSet = plan(), slower: Double = 0, reversed: Bool = false,
     keeps: (Int64, Int) -> Bool = { _, _ in true }
   ) throws -> ResultSet {
-    let results = try ResultSet.openOrCreate(folder)
+    let results = try ResultSet.openOrCreate(directory)
     let id = try results.enter(plan)
     var rows: [ResultSet.Finished] = []
     for seed in plan.seeds {

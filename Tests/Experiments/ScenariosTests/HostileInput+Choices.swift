@@ -1,5 +1,5 @@
 extension HostileInput {
-  /// Fixed choices.
+  /// Scenarios with invalid fixed choices.
   static let choices: [HostileInput] = [
     .init(
       "choices as a map", section("choices: {node: n1}\n"), "5:10: choices: found a map; expected a list of choices"
@@ -10,10 +10,10 @@ extension HostileInput {
     ),
     .init(
       "a choice about nothing", section("choices: [{latency: 3ms}]\n"),
-      "5:11: choices: this choice is about nothing; expected one of message, node, fault or operation"),
+      "5:11: choices: this choice has no subject; expected one of message, node, fault or operation"),
     .init(
       "a choice that chooses nothing", section("choices: [{message: VoteReply, from: n1, to: n2}]\n"),
-      "5:11: choices: nothing is chosen here; expected latency, loss, drop, corruption, duplication, reordering or reorder_delay"
+      "5:11: choices: this choice has no value; expected latency, loss, drop, corruption, duplication, reordering or reorder_delay"
     ),
     .init(
       "a message of no kind", section("choices: [{message: Vote, from: n1, to: n2, drop: true}]\n"),
@@ -40,7 +40,7 @@ extension HostileInput {
       "6:19: choices.fault: found '1'; expected the id of a fault, 7"),
     .init(
       "an operation without a workload", section("choices: [{operation: 3, interval: 1s}]\n"),
-      "5:12: choices.operation: there are no operations; expected a workload in the scenario"),
+      "5:12: choices.operation: there are no operations; add a workload to the scenario"),
     .init(
       "an operation's client by name",
       section("workload: {rate: 10/s}\nchoices: [{operation: 3, client: c1}]\n"),
@@ -48,6 +48,6 @@ extension HostileInput {
     .init(
       "a choice made twice",
       section("choices: [{node: n1, sync: 1ms}, {node: n1, number: 0, sync: 2ms}]\n"),
-      "5:34: choices: this choice is made twice; expected it once"),
+      "5:34: choices: this choice appears twice; expected it once"),
   ]
 }

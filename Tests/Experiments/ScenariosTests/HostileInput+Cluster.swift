@@ -1,5 +1,5 @@
 extension HostileInput {
-  /// Clusters.
+  /// Scenarios with invalid cluster settings.
   static let clusters: [HostileInput] = [
     .init(
       "no nodes",
@@ -20,15 +20,15 @@ extension HostileInput {
     .init(
       "a node twice",
       cluster("{nodes: [a, b, a]}"),
-      "4:25: cluster.nodes: a second node is called 'a'; expected another name"),
+      "4:25: cluster.nodes: found the duplicate node name 'a'; give each node a unique name"),
     .init(
       "a node called like a client",
       cluster("{nodes: [a, c12]}"),
-      "4:22: cluster.nodes: found 'c12'; expected another name: 'c' and a number is a client's"),
+      "4:22: cluster.nodes: found 'c12'; expected another name: 'c' followed by a number is reserved for clients"),
     .init(
       "a node called like a selector",
       cluster("{nodes: [a, leader]}"),
-      "4:22: cluster.nodes: found 'leader'; expected another name: this word selects hosts in faults"),
+      "4:22: cluster.nodes: found 'leader'; expected a name that is not a reserved selector"),
     .init(
       "a node with an unknown key",
       cluster("{nodes: [{name: a, dsk: {}}]}"),
@@ -46,7 +46,7 @@ extension HostileInput {
     .init(
       "an external program that does not exist",
       cluster("{nodes: 3, program: {command: [./missing, -v]}}"),
-      "4:40: cluster.program.command: there is no program './missing'; expected an executable file"),
+      "4:40: cluster.program.command: cannot find the program './missing'; expected an executable file"),
     .init(
       "an unknown program",
       cluster("{nodes: 3, program: raft}"),
@@ -59,12 +59,12 @@ extension HostileInput {
     .init(
       "a heartbeat slower than the election timeout",
       cluster("{nodes: 3, raft: {heartbeat: 150ms}}"),
-      "4:39: cluster.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it"
+      "4:39: cluster.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; use a shorter heartbeat"
     ),
     .init(
       "an election timeout upside down",
       cluster("{nodes: 3, raft: {election_timeout: 300ms..150ms}}"),
-      "4:46: cluster.raft.election_timeout: found '300ms..150ms'; expected a range whose lower end is below its upper end"
+      "4:46: cluster.raft.election_timeout: found '300ms..150ms'; expected a range whose lower bound is below its upper bound"
     ),
     .init(
       "an election timeout of one value",
@@ -81,7 +81,7 @@ extension HostileInput {
     .init(
       "a batch without a unit",
       cluster("{nodes: 3, raft: {batch_size: 64}}"),
-      "4:40: cluster.raft.batch_size: found '64'; expected a size such as 64kB or 1MiB; its units are B, kB, MB, GB, KiB, MiB and GiB"
+      "4:40: cluster.raft.batch_size: found '64'; expected a size such as 64kB or 1MiB; valid units are B, kB, MB, GB, KiB, MiB and GiB"
     ),
     .init(
       "a queue beyond all bounds",
@@ -109,12 +109,12 @@ extension HostileInput {
       "4:53: cluster.raft.snapshots.compression: found '10'; expected a whole number from 0 to 9"),
     .init(
       "pieces of nothing",
-      cluster("{nodes: 3, raft: {snapshots: {piece: 0B}}}"),
-      "4:47: cluster.raft.snapshots.piece: found '0B'; expected a size from 1B to 1GiB"),
+      cluster("{nodes: 3, raft: {snapshots: {chunk_size: 0B}}}"),
+      "4:52: cluster.raft.snapshots.chunk_size: found '0B'; expected a size from 1B to 1GiB"),
     .init(
       "a snapshot's setting that there is not",
       cluster("{nodes: 3, raft: {snapshots: {trailing: 5}}}"),
-      "4:40: unknown key 'trailing' in cluster.raft.snapshots; expected entries, size, keep, piece, in_flight, compression or build_time"
+      "4:40: unknown key 'trailing' in cluster.raft.snapshots; expected entries, size, keep, chunk_size, in_flight, compression or build_time"
     ),
     .init(
       "a wire version that is not spoken yet",
@@ -143,15 +143,16 @@ extension HostileInput {
     .init(
       "a variant with the cluster's wire version",
       cluster("{nodes: 3, variants: {same: {raft: {wire_version: 4}}}}"),
-      "4:45: cluster.variants.same.raft says what 'cluster.raft' says; expected something different"),
+      "4:45: cluster.variants.same.raft is identical to 'cluster.raft'; expected different settings"),
     .init(
       "a clock error above half",
       cluster("{nodes: 3, raft: {clock_error: 50.0001%}}"),
       "4:41: cluster.raft.clock_error: found '50.0001%'; expected a percentage from 0% to 50%, such as 0.1%"),
     .init(
       "a limit that each seed draws",
-      cluster("{nodes: 3, raft: {randomise: true, in_flight: 5}}"),
-      "4:45: cluster.raft.in_flight is drawn for each seed where 'randomise' is true; expected one of the two"),
+      cluster("{nodes: 3, raft: {randomize: true, in_flight: 5}}"),
+      "4:45: cluster.raft.in_flight conflicts with 'randomize', which chooses it for each seed; remove one of the two keys"
+    ),
     .init(
       "a fanout as large as the cluster",
       cluster("{nodes: 3, program: gossip, gossip: {fanout: 3}}"),
@@ -175,7 +176,7 @@ extension HostileInput {
     .init(
       "a variant that changes nothing",
       cluster("{nodes: 3, variants: {same: {raft: {heartbeat: 50ms}}}}"),
-      "4:45: cluster.variants.same.raft says what 'cluster.raft' says; expected something different"),
+      "4:45: cluster.variants.same.raft is identical to 'cluster.raft'; expected different settings"),
     .init(
       "a variant with a store of its own",
       cluster("{nodes: 3, variants: {big: {raft: {sessions: 5}}}}"),
@@ -184,12 +185,12 @@ extension HostileInput {
     .init(
       "a variant called base",
       cluster("{nodes: 3, variants: {base: {raft: {batch: 1}}}}"),
-      "4:32: cluster.variants: found the name 'base'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters, and not 'base', which is how every node begins"
+      "4:32: cluster.variants: found the name 'base'; expected at most 32 lowercase letters, digits and hyphens, with no leading hyphen, and not 'base', which is the initial variant"
     ),
     .init(
       "a variant whose heartbeat is too slow for the rest",
       cluster("{nodes: 3, variants: {slow: {raft: {heartbeat: 150ms}}}}"),
-      "4:57: cluster.variants.slow.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it"
+      "4:57: cluster.variants.slow.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; use a shorter heartbeat"
     ),
     .init(
       "variants of gossip",
@@ -197,14 +198,14 @@ extension HostileInput {
       "4:38: cluster.variants: the program 'gossip' has no variants; remove them"),
     .init(
       "variants of what each seed draws",
-      cluster("{nodes: 3, raft: {randomise: true}, variants: {a: {raft: {batch: 1}}}}"),
-      "4:61: cluster.variants.a.raft beside 'randomise', by which each seed draws all settings; expected one of the two"
+      cluster("{nodes: 3, raft: {randomize: true}, variants: {a: {raft: {batch: 1}}}}"),
+      "4:61: cluster.variants.a.raft conflicts with 'randomize', which chooses all settings; expected only one of them"
     ),
     .init(
       "a variant that breaks leases",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, variants: {a: {raft: {election_timeout: 140ms..300ms}}}}\n"
         + "workload: {rate: 1/s, mix: {get: 100%}, reads: lease}\nexpect: [safety]\n",
-      "4:10: cluster.variants: 'a' would break leases, by which 'workload.reads' reads; expected 'check_quorum' and 'leader_stickiness' on, and the shortest election timeout of all variants the same"
+      "4:10: cluster.variants: 'a' would make the lease reads in 'workload.reads' unsafe; enable 'check_quorum' and 'leader_stickiness', and use the same minimum election timeout in all variants"
     ),
     .init(
       "zones as a list",
@@ -219,24 +220,24 @@ extension HostileInput {
     .init(
       "a zone of an unknown node",
       cluster("{nodes: 3, zones: {east: [n1, n4]}}"),
-      "4:40: cluster.zones.east: there is no node 'n4'; did you mean 'n1'?"),
+      "4:40: cluster.zones.east: unknown node 'n4'; did you mean 'n1'?"),
     .init(
       "a node in two zones",
       cluster("{nodes: 3, zones: {east: [n1, n2], west: [n3, n2]}}"),
-      "4:51: cluster.zones.west: 'n2' is in the zone 'east' too; expected it in one"),
+      "4:51: cluster.zones.west: 'n2' is also in the zone 'east'; list it in only one"),
     .init(
       "a zone called like a selector",
       cluster("{nodes: 3, zones: {leader: n1}}"),
-      "4:29: cluster.zones: found the name 'leader'; expected another name: this word selects in faults"),
+      "4:29: cluster.zones: found the name 'leader'; expected a name that is not a reserved selector"),
     .init(
       "a zone in capitals",
       cluster("{nodes: 3, zones: {East: n1}}"),
-      "4:29: cluster.zones: found the name 'East'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters"
+      "4:29: cluster.zones: found the name 'East'; expected at most 32 lowercase letters, digits and hyphens, with no leading hyphen"
     ),
     .init(
       "a rack in two zones",
       cluster("{nodes: 3, zones: {east: n1, west: n2}, racks: {a: [n1, n2]}}"),
-      "4:57: cluster.racks: the rack 'a' is in 'east' with a part of its nodes only; expected a rack to stand in one zone"
+      "4:57: cluster.racks: the rack 'a' is only partly in 'east'; expected all of its nodes in one zone"
     ),
     .init(
       "a restart after no time",
@@ -244,7 +245,7 @@ extension HostileInput {
       "4:36: cluster.restart_after: found '0s'; expected a duration above 0"),
   ]
 
-  /// Networks and disks.
+  /// Scenarios with invalid network or disk settings.
   static let networks: [HostileInput] = [
     .init(
       "a drift above half",
@@ -265,7 +266,7 @@ extension HostileInput {
     .init(
       "a clock of an unknown host",
       section("clocks: {hosts: [{nodes: n9, fast: 1%}]}\n"),
-      "5:26: clocks.hosts.nodes: there is no host 'n9'; did you mean 'n1'?"),
+      "5:26: clocks.hosts.nodes: unknown host 'n9'; did you mean 'n1'?"),
     .init(
       "a mistyped key in network",
       section("network:\n  latancy: 5ms\n"),
@@ -285,26 +286,26 @@ extension HostileInput {
     .init(
       "duplication on a stream",
       section("network: {duplication: 1%}\n"),
-      "5:11: network: duplication on a stream link, which keeps order and delivers once; expected 'transport: datagram' or duplication of 0%"
+      "5:11: network: duplication is set on a stream link, which never reorders or duplicates messages; use 'transport: datagram' or set duplication to 0%"
     ),
     .init(
       "reordering on a stream",
       section("network: {transport: stream, reordering: 1%}\n"),
-      "5:30: network: reordering on a stream link, which keeps order and delivers once; expected 'transport: datagram' or reordering of 0%"
+      "5:30: network: reordering is set on a stream link, which never reorders or duplicates messages; use 'transport: datagram' or set reordering to 0%"
     ),
     .init(
       "a queue without a bandwidth",
       section("network: {queue: 64kB}\n"),
-      "5:11: network.queue without a bandwidth; expected 'bandwidth' beside it"),
+      "5:11: network.queue without a bandwidth; expected 'bandwidth' as well"),
     .init(
       "a bandwidth in bits",
       section("network: {bandwidth: 10Mbit/s}\n"),
-      "5:22: network.bandwidth: found '10Mbit/s'; expected a bandwidth such as 10MB/s; its units are B/s, kB/s, MB/s and GB/s"
+      "5:22: network.bandwidth: found '10Mbit/s'; expected a bandwidth such as 10MB/s; valid units are B/s, kB/s, MB/s and GB/s"
     ),
     .init(
       "a uniform range upside down",
       section("network: {latency: {uniform: [5ms, 1ms]}}\n"),
-      "5:30: network.latency.uniform: found [5ms, 1ms]; expected the first below the second"),
+      "5:30: network.latency.uniform: found [5ms, 1ms]; expected the shorter duration first"),
     .init(
       "a uniform range of three",
       section("network: {latency: {uniform: [5ms, 1ms, 2ms]}}\n"),
@@ -340,11 +341,11 @@ extension HostileInput {
     .init(
       "a link to an unknown host",
       section("network: {links: [{from: n1, to: [n2, n33], loss: 1%}]}\n"),
-      "5:39: network.links.to: there is no host 'n33'; did you mean 'n3'?"),
+      "5:39: network.links.to: unknown host 'n33'; did you mean 'n3'?"),
     .init(
       "a link from a client that is not there",
       section("network: {links: [{from: c1, to: n1, loss: 1%}]}\n"),
-      "5:26: network.links.from: there is no host 'c1'; did you mean 'n1'?"),
+      "5:26: network.links.from: unknown host 'c1'; did you mean 'n1'?"),
     .init(
       "a link that changes nothing",
       section("network: {links: [{from: n1, to: n2}]}\n"),
@@ -353,7 +354,7 @@ extension HostileInput {
     .init(
       "a host twice in a link",
       section("network: {links: [{from: [n1, n1], to: n2, loss: 1%}]}\n"),
-      "5:31: network.links.from: 'n1' is there twice; expected it once"),
+      "5:31: network.links.from: 'n1' is listed twice; expected it once"),
     .init(
       "an unknown codec",
       section("network: {codec: grpc}\n"),
@@ -361,14 +362,14 @@ extension HostileInput {
     .init(
       "a disk of an unknown node",
       section("disks: {hosts: [{nodes: m1, sync: 1ms}]}\n"),
-      "5:25: disks.hosts.nodes: there is no node 'm1'; did you mean 'n1'?"),
+      "5:25: disks.hosts.nodes: unknown node 'm1'; did you mean 'n1'?"),
     .init(
       "a disk failure of words",
       section("disks: {failure: often}\n"),
       "5:18: disks.failure: found 'often'; expected a percentage such as 0.1%"),
   ]
 
-  /// Workloads.
+  /// Scenarios with invalid workloads.
   static let workloads: [HostileInput] = [
     .init(
       "a workload without rate or think time",
@@ -397,7 +398,7 @@ extension HostileInput {
     .init(
       "lists beside single values",
       section("workload: {rate: 5/s, mix: {put: 20%, append: 80%}}\n"),
-      "5:28: workload.mix: 'append' goes with 'get' alone; found it beside 'put'"),
+      "5:28: workload.mix: 'append' can be combined only with 'get'; found it with 'put'"),
     .init(
       "no keys",
       section("workload: {rate: 5/s, keys: 0}\n"),
@@ -417,6 +418,6 @@ extension HostileInput {
     .init(
       "a stop after the end",
       section("workload: {rate: 5/s, stop: 41s}\n"),
-      "5:29: workload.stop: found '41s'; expected a moment within the duration of 40s"),
+      "5:29: workload.stop: found '41s'; expected a time within the duration of 40s"),
   ]
 }

@@ -1,8 +1,8 @@
 extension HostileInput {
-  /// A scenario with this schedule in its fifth line.
+  /// Returns a scenario with the given schedule on line 5.
   private static func schedule(_ value: String) -> String { section("schedule: \(value)\n") }
 
-  /// Schedules.
+  /// Scenarios with invalid schedules.
   static let schedules: [HostileInput] = [
     .init(
       "a mistyped schedule",
@@ -51,7 +51,7 @@ extension HostileInput {
     .init(
       "a window beyond the end",
       schedule("{pct: {window: 41s}}"),
-      "5:26: schedule.pct.window: found '41s'; expected a length of time within the duration of 40s"),
+      "5:26: schedule.pct.window: found '41s'; expected a time no longer than the run's duration of 40s"),
     .init(
       "priorities of nobody",
       schedule("{pct: {priorities: nodes}}"),
@@ -63,14 +63,14 @@ extension HostileInput {
     .init(
       "delays without a unit",
       schedule("{delays: {by: 10}}"),
-      "5:25: schedule.delays.by: found '10'; expected a duration with its unit: ns, us, ms, s, m, h or d"),
+      "5:25: schedule.delays.by: found '10'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
     .init(
       "the settings of another strategy",
       schedule("{delays: {depth: 3}}"),
       "5:21: unknown key 'depth' in schedule.delays; expected bound or by"),
   ]
 
-  /// Rare events.
+  /// Scenarios with invalid rare event expectations.
   static let rareEvents: [HostileInput] = [
     .init(
       "an unknown rare event",
@@ -84,7 +84,7 @@ extension HostileInput {
     .init(
       "a rare event twice",
       expect("[{measure: elections, at_most: 5}, {sometimes: [sync_lost, split_vote, sync_lost]}]"),
-      "5:80: expect.sometimes: 'sync_lost' is there twice; expected it once"),
+      "5:80: expect.sometimes: 'sync_lost' appears twice; expected it once"),
     .init(
       "no rare event",
       expect("[{measure: elections, at_most: 5}, {sometimes: []}]"),
@@ -96,17 +96,17 @@ extension HostileInput {
     .init(
       "rare events alone",
       expect("[{sometimes: split_vote}]"),
-      "5:9: 'sometimes' judges many runs together and none by itself; expected something of each run too, such as safety"
+      "5:9: 'sometimes' is only checked across many runs; add a per-run expectation, such as safety"
     ),
     .init(
       "safety and rare events without a workload",
       expect("[safety, {sometimes: split_vote}]"),
-      "5:9: without a workload, safety alone proves little; expected a measured expectation too, such as {measure: leader_changes, at_least: 1}"
+      "5:9: without a workload, safety alone proves little; add an expectation on a measure, such as {measure: leader_changes, at_least: 1}"
     ),
     .init(
       "a rare event of another program",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, program: gossip}\nexpect: [safety, {sometimes: split_vote}]\n",
-      "5:30: no run of this scenario can meet 'split_vote'; expected process_crashed, process_exited, process_paused, "
+      "5:30: no run of this scenario can reach 'split_vote'; expected process_crashed, process_exited, process_paused, "
         + "input_delayed, message_lost, message_cut, message_held, message_duplicated, message_corrupted, "
         + "message_filtered, queue_full, sync_failed, sync_lost, sync_stalled, write_misdirected, torn_record, "
         + "damage_found, disk_wiped or clock_changed"),

@@ -1,21 +1,24 @@
 import FaultlineLanguage
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import Foundation
 import Testing
 
 @Suite struct HostileInputTests {
   @Test(arguments: HostileInput.all)
   func `an invalid scenario is rejected with the right position and message`(_ input: HostileInput) {
-    let complaint = #expect(throws: ScenarioError.self) {
+    let diagnostic = #expect(throws: ScenarioError.self) {
       try ScenarioReader.read(text: input.text, file: "a.yaml")
     }
-    #expect(complaint?.description == "a.yaml:" + input.complaint)
+    #expect(diagnostic?.description == "a.yaml:" + input.diagnostic)
   }
 
-  @Test(arguments: [
-    "- ", "? ", "[", "{", "{a: [", "[a: ", "{? ", "- ? ", "&a [", "!!seq [", "!", "&", "*", "'", "\"", "%", "|",
-    "> ",
-  ])
+  @Test(
+    .slow,
+    arguments: [
+      "- ", "? ", "[", "{", "{a: [", "[a: ", "{? ", "- ? ", "&a [", "!!seq [", "!", "&", "*", "'", "\"", "%", "|",
+      "> ",
+    ])
   func `a token repeated a hundred thousand times is rejected without a crash`(_ part: String) {
     let text = String(repeating: part, count: 100_000)
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(text: text, file: "a.yaml") }
@@ -24,8 +27,8 @@ import Testing
 
   @Test func `fourteen hundred nested maps are rejected`() {
     let text = (0..<1_400).map { String(repeating: " ", count: $0) + "a:\n" }.joined()
-    let complaint = #expect(throws: ScenarioError.self) { try ScenarioReader.read(text: text, file: "a.yaml") }
-    #expect(complaint?.message == "lists and maps are nested more than 64 deep")
+    let diagnostic = #expect(throws: ScenarioError.self) { try ScenarioReader.read(text: text, file: "a.yaml") }
+    #expect(diagnostic?.message == "lists and maps are nested more than 64 deep")
   }
 
   @Test func `a thousand aliases are accepted and one more is rejected`() throws {
@@ -40,22 +43,22 @@ import Testing
     let more = #expect(throws: ScenarioError.self) {
       try ScenarioReader.read(text: text(1_001) + "expect: [safety]", file: "a")
     }
-    #expect(more?.message == "more than 1,000 alias expansions; a scenario has at most 1,000")
+    #expect(more?.message == "more than 1,000 alias expansions; expected at most 1,000")
   }
 }
 
 @Suite struct UnreadableFileTests {
-  private let folder: URL
+  private let directory: URL
 
   init() throws {
-    folder = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+    directory = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
   }
 
-  private func complaint(about bytes: [UInt8]) throws -> String? {
-    let file = folder.appendingPathComponent("a.yaml")
+  private func diagnostic(about bytes: [UInt8]) throws -> String? {
+    let file = directory.appendingPathComponent("a.yaml")
     try Data(bytes).write(to: file)
-    defer { try? FileManager.default.removeItem(at: folder) }
+    defer { try? FileManager.default.removeItem(at: directory) }
     do {
       _ = try ScenarioReader.read(path: file.path)
       return nil
@@ -63,31 +66,34 @@ import Testing
   }
 
   @Test func `a missing file and a directory are rejected at 1:1`() throws {
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let missing = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: folder.path + "/none.yaml") }
-    #expect(missing?.description == "\(folder.path)/none.yaml:1:1: cannot open the file: No such file or directory")
-    let directory = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: folder.path) }
-    #expect(directory?.description == "\(folder.path):1:1: this is a directory; expected a scenario file")
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let missing = #expect(throws: ScenarioError.self) {
+      try ScenarioReader.read(path: directory.path + "/none.yaml")
+    }
+    #expect(
+      missing?.description == "\(directory.path)/none.yaml:1:1: cannot open the file: No such file or directory")
+    let error = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: directory.path) }
+    #expect(error?.description == "\(directory.path):1:1: this is a directory; expected a scenario file")
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: "") }
   }
 
-  @Test func `a file of one mebibyte is accepted`() throws {
+  @Test(.slow) func `a file of one mebibyte is accepted`() throws {
     let filling = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) - Texts.smallest.utf8.count)
-    #expect(try complaint(about: Array(Texts.smallest.utf8) + filling) == nil)
+    #expect(try diagnostic(about: Array(Texts.smallest.utf8) + filling) == nil)
   }
 
   @Test func `a file of more than one mebibyte is rejected`() throws {
     let bytes = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) + 1)
     #expect(
-      try complaint(about: bytes) == "1:1: the file has more than 1 MiB; a scenario has at most 1,048,576 bytes")
+      try diagnostic(about: bytes) == "1:1: the file is larger than 1 MiB; expected at most 1,048,576 bytes")
   }
 
   @Test(
     arguments: [
-      ([0x61, 0xFF], "1:2: this byte is not UTF-8; expected a text file in UTF-8"),
-      ([0x61, 0x0A, 0xC3], "2:1: this byte is not UTF-8; expected a text file in UTF-8"),
-      ([0xED, 0xA0, 0x80], "1:1: this byte is not UTF-8; expected a text file in UTF-8"),
-      ([0xFE, 0xFF, 0x00, 0x61], "1:1: this byte is not UTF-8; expected a text file in UTF-8"),
+      ([0x61, 0xFF], "1:2: found an invalid UTF-8 byte; expected a UTF-8 text file"),
+      ([0x61, 0x0A, 0xC3], "2:1: found an invalid UTF-8 byte; expected a UTF-8 text file"),
+      ([0xED, 0xA0, 0x80], "1:1: found an invalid UTF-8 byte; expected a UTF-8 text file"),
+      ([0xFE, 0xFF, 0x00, 0x61], "1:1: found an invalid UTF-8 byte; expected a UTF-8 text file"),
       ([0x61, 0x00], "1:2: the character U+0000 is not allowed; expected a text file in UTF-8"),
       ([0x7F, 0x45, 0x4C, 0x46], "1:1: the character U+007F is not allowed; expected a text file in UTF-8"),
       ([], "1:1: the file is empty; expected a scenario, which begins with 'faultline: 1'"),
@@ -95,7 +101,7 @@ import Testing
     ] as [([UInt8], String)])
   func `bytes that are not valid text are rejected with their position`(_ bytes: [UInt8], _ expected: String) throws
   {
-    #expect(try complaint(about: bytes) == expected)
+    #expect(try diagnostic(about: bytes) == expected)
   }
 
   @Test func `a byte order mark and carriage returns have no effect`() throws {
@@ -103,6 +109,6 @@ import Testing
     let windows =
       "\u{FEFF}" + Texts.design.split(separator: "\n", omittingEmptySubsequences: false).joined(separator: "\r\n")
     #expect(try ScenarioReader.read(text: windows, file: "a") == plain)
-    try FileManager.default.removeItem(at: folder)
+    try FileManager.default.removeItem(at: directory)
   }
 }

@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import FaultlineWorld
 import Foundation
 import Synchronization
@@ -13,7 +14,7 @@ import Testing
 struct HostContractTests {
   enum Host: CaseIterable { case simulated, real }
 
-  /// What the program has seen and the others have received, in order.
+  /// An ordered log of the program's inputs and of the messages that its peers received.
   final class Journal: Sendable {
     let lines = Mutex<[(text: String, at: Instant)]>([])
     var texts: [String] { lines.withLock { $0.map(\.text) } }
@@ -21,7 +22,7 @@ struct HostContractTests {
     func add(_ text: String, at time: Instant = .zero) { lines.withLock { $0.append((text, time)) } }
   }
 
-  /// Has the effects of a script at its first start, and ends when the timer 9 fires or the sync 9 completes.
+  /// A program that emits scripted effects on its first start, and exits when timer 9 fires or sync 9 completes.
   struct Scripted: Program {
     typealias Message = KVMessage
     typealias Record = RaftRecord
@@ -54,7 +55,7 @@ struct HostContractTests {
 
   static func send(_ number: UInt64, to node: UInt32, after: UInt64? = nil) -> Effect<RaftKV> {
     .send(
-      .openSession(SessionRequest(wish: RequestID(number))), to: Endpoint(NodeID(node)),
+      .openSession(SessionRequest(requestID: RequestID(number))), to: Endpoint(NodeID(node)),
       after: after.map(WriteToken.init), under: nil)
   }
 
@@ -70,14 +71,15 @@ struct HostContractTests {
       _ = simulation.run(until: .zero + plan.duration)
       return journal
     }
-    let folder = try Scratch()
+    let directory = try Scratch()
     for isFirst in [true, false] {
-      let (disk, recovered) = try folder.open()
+      let (disk, recovered) = try directory.open()
       let work: BackgroundWork<Scripted> = {
         for _ in 0..<60_000 where !journal.texts.contains("timer 1") { usleep(1_000) }
         return (record(5), FileID(0), { _ in })
       }
-      let (real, exit) = (RealHost(programs[0], seed: 1, disk: disk) { _ in work }, AsyncStream<Void>.makeStream())
+      let real = RealHost(programs[0], seed: 1, disk: disk) { _ in work }
+      let exit = AsyncStream<Void>.makeStream()
       real.start(recovered) { outputs in
         for case .send(let message, _, _) in outputs { journal.add(message.summary) }
         for case .exit in outputs { exit.continuation.finish() }
@@ -97,7 +99,7 @@ struct HostContractTests {
     ]
     #expect(
       try await run(script, on: host).texts == [
-        "started", "wish 3", "synced 1", "wish 1", "wish 2", "found [], [1] from 0",
+        "started", "request 3", "synced 1", "request 1", "request 2", "found [], [1] from 0",
       ])
   }
 
@@ -121,7 +123,7 @@ struct HostContractTests {
     #expect(try await run(script, on: host).texts == ["started", "found [8], [3, 6] from 2"])
   }
 
-  @Test("A program takes other steps while its work is in progress", arguments: Host.allCases)
+  @Test("A program takes other steps while its work is in progress", .slow, arguments: Host.allCases)
   func work(host: Host) async throws {
     let script: [Effect<RaftKV>] = [
       .work(WorkID(1), Demand(time: .seconds(1), memory: 0)), .setTimer(TimerID(1), after: .milliseconds(1)),

@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import FaultlineWorkloads
 import Testing
 
@@ -32,12 +33,12 @@ struct RandomScheduleTests {
     }
   }
 
-  static func fired(_ cluster: Cluster<RaftChecker>) -> Set<String> {
+  static func violatedNames(_ cluster: Cluster<RaftChecker>) -> Set<String> {
     Set(cluster.checker.violations.map { "\($0.invariant)" })
   }
 
-  /// The expected invariants that no run of a broken cluster violates. Ends as soon as all were violated, which
-  /// takes some hundreds of runs for the rare ones.
+  /// Returns the expected invariants that no run of a faulty cluster violates. Stops once all have been violated,
+  /// which takes several hundred runs for the rare ones.
   static func unviolated(
     _ expected: Set<String>, _ breaking: (inout Cluster<RaftChecker>) -> Void
   ) -> Set<String> {
@@ -47,13 +48,13 @@ struct RandomScheduleTests {
       var cluster = cluster(seed: UInt64(2 * seed))
       breaking(&cluster)
       cluster.run(steps: 10_000)
-      missing.subtract(fired(cluster))
+      missing.subtract(violatedNames(cluster))
     }
     return missing
   }
 
-  @Test("A cluster on correct hosts violates nothing", arguments: 0..<50)
-  func honest(_ seed: UInt64) {
+  @Test("A cluster on correct hosts causes no violation", .slow, arguments: 0..<50)
+  func noFalsePositives(_ seed: UInt64) {
     var cluster = Self.cluster(seed: seed)
     cluster.run(steps: 20_000)
     #expect(cluster.checker.violations.first == nil)
@@ -63,7 +64,7 @@ struct RandomScheduleTests {
     #expect(cluster.processes.contains { $0.restarts > 1 })
   }
 
-  @Test("The checker detects a disk that loses term and vote")
+  @Test("The checker detects a disk that loses term and vote", .slow)
   func disksLoseVotes() {
     let missing = Self.unviolated(["recovered-state", "one-vote-per-term"]) {
       $0.damage = { disk, _ in
@@ -74,7 +75,7 @@ struct RandomScheduleTests {
     #expect(missing.isEmpty)
   }
 
-  @Test("The checker detects a disk that loses entries")
+  @Test("The checker detects a disk that loses entries", .slow)
   func disksLoseEntries() {
     let missing = Self.unviolated(["recovered-state", "leader-completeness", "state-machine-safety"]) {
       $0.damage = { disk, _ in disk.durable[1] = [] }
@@ -82,7 +83,7 @@ struct RandomScheduleTests {
     #expect(missing.isEmpty)
   }
 
-  @Test("The checker detects a network that turns refusals into votes")
+  @Test("The checker detects a network that turns rejections into votes")
   func forgedVotes() {
     let missing = Self.unviolated(["election-safety"]) {
       $0.forge = { packet, _ in
@@ -118,14 +119,14 @@ struct RandomScheduleTests {
   }
 
   @Test("The checker detects a host that sends messages before its writes complete")
-  func hastyHosts() {
+  func sendsBeforeSync() {
     let missing = Self.unviolated(["promise-before-durable", "committed-is-durable"]) {
       $0.tamper = { effects, _ in withoutWaiting(&effects) }
     }
     #expect(missing.isEmpty)
   }
 
-  @Test("A copy of a run and its checker continues independently")
+  @Test("A copy of a run and its checker continues independently", .slow)
   func forks() {
     var cluster = Self.cluster(seed: 3)
     cluster.run(steps: 2_000)
@@ -133,7 +134,7 @@ struct RandomScheduleTests {
     fork.damage = { disk, _ in disk.durable[1] = [] }
     fork.run(steps: 20_000)
     cluster.run(steps: 20_000)
-    #expect(!Self.fired(fork).isEmpty)
-    #expect(Self.fired(cluster).isEmpty)
+    #expect(!Self.violatedNames(fork).isEmpty)
+    #expect(Self.violatedNames(cluster).isEmpty)
   }
 }

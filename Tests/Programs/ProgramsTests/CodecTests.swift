@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import Testing
 
 @Suite("Message encoding")
@@ -41,8 +42,8 @@ struct CodecTests {
     .readIndexReply(term: 3, ticket: 4, index: 5),
     .readIndexReply(term: 3, ticket: 4, index: nil),
     .installSnapshot(
-      InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, piece: [8, 9])),
-    .installSnapshot(InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, piece: [8, 10])),
+      InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, chunk: [8, 9])),
+    .installSnapshot(InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, chunk: [8, 10])),
     .snapshotReply(
       SnapshotReply(term: 6, round: 7, incarnation: 2, lost: .entries, lastIndex: 5, result: .holds(3))),
     .snapshotReply(
@@ -62,9 +63,9 @@ struct CodecTests {
     }
     + answers.map { .response(KVResponse(request: RequestID(9), attempt: 2, answer: $0)) }
     + [
-      .openSession(SessionRequest(wish: RequestID(3))),
-      .sessionOpened(SessionAnswer(wish: RequestID(3), session: 4, leader: nil)),
-      .sessionOpened(SessionAnswer(wish: RequestID(3), session: 0, leader: NodeID(1))),
+      .openSession(SessionRequest(requestID: RequestID(3))),
+      .sessionOpened(SessionResponse(requestID: RequestID(3), session: 4, leader: nil)),
+      .sessionOpened(SessionResponse(requestID: RequestID(3), session: 0, leader: NodeID(1))),
     ]
 
   static func encoded(_ message: some WireMessage) -> [UInt8] {
@@ -85,7 +86,7 @@ struct CodecTests {
   }
 
   @Test(
-    "Every message is unchanged after encoding and decoding, and has the announced size",
+    "Every message round-trips through encoding, and has the declared size", .slow,
     arguments: 0..<messages.count)
   func roundTrip(_ number: Int) throws {
     let message = Self.messages[number]
@@ -100,7 +101,7 @@ struct CodecTests {
   @Test("Different messages have different digests")
   func digests() { #expect(Set(Self.messages.map(Self.digest)).count == Self.messages.count) }
 
-  @Test("A message with missing or extra bytes is rejected", arguments: 0..<messages.count)
+  @Test("A message with missing or extra bytes is rejected", .slow, arguments: 0..<messages.count)
   func truncated(_ number: Int) {
     let bytes = Self.encoded(Self.messages[number])
     for count in 0..<bytes.count {
@@ -109,14 +110,14 @@ struct CodecTests {
     #expect(throws: WireError.self) { try Self.decoded(bytes + [0], as: KVMessage.self) }
   }
 
-  @Test("Damaged and random bytes are either decoded or rejected, without a crash")
+  @Test("Damaged and random bytes are either decoded or rejected, without a crash", .slow)
   func hostile() {
-    var dice = Dice(seed: 1)
+    var rng = SeededRandom(seed: 1)
     for round in 0..<20_000 {
       var bytes = Self.encoded(Self.messages[round % Self.messages.count])
-      if round % 3 == 0 { bytes = dice.bytes(upTo: 80) }
-      if round % 3 == 1 { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
-      if round % 3 == 2 { bytes[Int(dice.below(UInt64(bytes.count)))] ^= 1 << UInt8(dice.below(8)) }
+      if round % 3 == 0 { bytes = rng.bytes(upTo: 80) }
+      if round % 3 == 1 { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
+      if round % 3 == 2 { bytes[Int(rng.below(UInt64(bytes.count)))] ^= 1 << UInt8(rng.below(8)) }
       if let message = try? Self.decoded(bytes, as: KVMessage.self) {
         #expect(message.wireSize == Self.encoded(message).count)
       }
@@ -124,17 +125,18 @@ struct CodecTests {
     }
   }
 
-  @Test("A server survives any message that can be decoded", arguments: 0..<8)
+  @Test("A server survives any message that can be decoded", arguments: sampled(0..<8))
   func hostileToServers(_ seed: UInt64) {
-    var dice = Dice(seed: seed)
+    var rng = SeededRandom(seed: seed)
     let version = WireVersion(rawValue: UInt8(1 + seed % 2))
-    var server = Bench(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, wireVersion: version)))
+    var server = ProgramHarness(
+      RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, wireVersion: version)))
     server.start()
     for round in 0..<5_000 {
-      var bytes = Self.encoded(Self.messages[Int(dice.below(UInt64(Self.messages.count)))])
-      for _ in 0..<dice.below(4) { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
+      var bytes = Self.encoded(Self.messages[Int(rng.below(UInt64(Self.messages.count)))])
+      for _ in 0..<rng.below(4) { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
       if let message = try? Self.decoded(bytes, as: KVMessage.self) {
-        server.hear(message, from: UInt32(dice.below(4)))
+        server.hear(message, from: UInt32(rng.below(4)))
       }
       if round % 50 == 0 { server.step(.timerFired(TimerID(0)), after: .milliseconds(400)) }
       if round % 3 == 0 { server.step(.timerFired(TimerID(2))) }
@@ -149,9 +151,9 @@ struct CodecTests {
     #expect(throws: WireError.self) { try Self.decoded(Self.encoded(message), as: KVMessage.self) }
   }
 
-  @Test("A gossip message is unchanged after encoding and decoding", arguments: [[], [1], [1, 5, UInt64.max]])
-  func gossip(_ rumours: [UInt64]) throws {
-    let message = GossipMessage(rumours: rumours)
+  @Test("A gossip message round-trips through encoding", arguments: [[], [1], [1, 5, UInt64.max]])
+  func gossip(_ rumors: [UInt64]) throws {
+    let message = GossipMessage(rumors: rumors)
     let bytes = Self.encoded(message)
     #expect(bytes.count == message.wireSize)
     #expect(try Self.decoded(bytes, as: GossipMessage.self) == message)

@@ -5,14 +5,15 @@ import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Encoding of mesh messages")
 struct MeshCodecTests {
-  static let lessons: Lessons = {
-    var pupil = LessonsTests.Pupil(2)
-    for report in LessonsTests.reports { _ = pupil.learn(report) }
-    return pupil.lessons
+  static let sharedExperience: SharedExperience = {
+    var learner = SharedExperienceTests.Learner(2)
+    for report in SharedExperienceTests.reports { _ = learner.learn(report) }
+    return learner.sharedExperience
   }()
 
   static let further: [MeshPacket.Content] = {
@@ -32,13 +33,15 @@ struct MeshCodecTests {
 
   static let supervision: [MeshPacket.Content] = {
     var action = Directive.Action(Ticket(3), attempt: 2, .reroute, NodeID(4), against: .linkLoss)
-    var (status, directive) = (NodeStatus(), Directive(interval: .seconds(3)))
+    var status = NodeStatus()
+    var directive = Directive(interval: .seconds(3))
     (directive.stamp, directive.session, directive.actions) = (
       .init(incarnation: 1, number: 2), .init(incarnation: 5, number: 1), [action]
     )
     action.outcome = .refused
     (status.stamp, status.applied, status.actions) = (.init(incarnation: 5, number: 6), directive.stamp, [action])
-    (status.session, status.version) = (directive.session, 8)
+    status.session = directive.session
+    status.version = 8
     status.samples = [.init(Series(.cpu, NodeID(1)), 900_000)]
     (status.forgotten, status.failing) = ([Series(.service, NodeID(1))], [Series(.liveness, NodeID(7))])
     status.context = LoopContext(isDecider: true, outOfService: [NodeID(7)])
@@ -58,25 +61,27 @@ struct MeshCodecTests {
       .membership(Membership.Message(.pingRequest, sequence: 0, initiator: NodeID(1), target: NodeID(2))),
       .ask(RequestID(5), MeshOperation(key: 6)),
       .ask(RequestID(.max), MeshOperation(key: .max, work: .seconds(315_576_000))),
-      .answer(RequestID(5)), .refusal(RequestID(.max)),
+      .answer(RequestID(5)), .rejection(RequestID(.max)),
     ]
-    + CodecTests.raft.map { .council($0) } + [.call(isAnswer: false), .call(isAnswer: true)]
-    + further + supervision + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
+    + CodecTests.raft.map { .coordinators($0) } + [.call(isResponse: false), .call(isResponse: true)]
+    + further + supervision + Registry.ServiceState.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
 
   static let messages: [MeshMessage] =
     [
       .hello(Hello(number: 0, heard: 0, ago: 0, missed: 0, registry: 0)),
       .hello(Hello(number: 1, heard: 2, ago: 3, missed: 4, registry: 5)),
       .hello(Hello(number: .max, heard: .max, ago: .max, missed: .max, registry: .max)),
-      .routing(.summary(Summary(count: 3, sum: 99, isAnswer: true))),
+      .routing(.summary(Summary(count: 3, sum: 99, isResponse: true))),
       .routing(.adverts([Advert(origin: NodeID(1), sequence: 4, links: [])])),
     ]
     + contents.map { .packet(MeshPacket(from: NodeID(1), to: NodeID(2), hops: 3, $0)) }
     + RegistryTests.registries.map { .registry($0) }
     + [
-      .lessons(LessonsParcel(.init(incarnation: 0, number: 0, receiver: nil, state: Lessons()))),
-      .lessons(LessonsParcel(.init(incarnation: 1, number: 2, receiver: 0, state: lessons))),
-      .lessons(LessonsParcel(.init(incarnation: .max, number: .max, receiver: nil, state: lessons))),
+      .sharedExperience(
+        ExperienceParcel(.init(incarnation: 0, number: 0, receiver: nil, state: SharedExperience()))),
+      .sharedExperience(ExperienceParcel(.init(incarnation: 1, number: 2, receiver: 0, state: sharedExperience))),
+      .sharedExperience(
+        ExperienceParcel(.init(incarnation: .max, number: .max, receiver: nil, state: sharedExperience))),
       .learned(number: 1, of: 2, in: 3), .learned(number: .max, of: .max, in: .max),
     ]
 
@@ -84,11 +89,11 @@ struct MeshCodecTests {
   func kinds() {
     #expect(Set(Self.messages.map { Int($0.kind) }) == Set(MeshMessage.kinds.indices))
     #expect(Set(Self.messages.map(CodecTests.digest)).count == Self.messages.count)
-    #expect(Set(Self.messages.filter(\.isOfHealing).map(\.kind)) == [9, 10, 11, 12, 13, 14])
+    #expect(Set(Self.messages.filter(\.isHealingTraffic).map(\.kind)) == [9, 10, 11, 12, 13, 14])
   }
 
   @Test(
-    "Every message is unchanged after encoding and decoding, and has the announced size",
+    "Every message round-trips through encoding, and has the declared size", .slow,
     arguments: messages.indices)
   func roundTrip(_ number: Int) throws {
     let message = Self.messages[number]
@@ -117,13 +122,13 @@ struct MeshCodecTests {
     }
   }
 
-  @Test("Damaged and random bytes are either decoded or rejected, without a crash")
+  @Test("Damaged and random bytes are either decoded or rejected, without a crash", .slow)
   func hostile() {
-    var dice = Dice(seed: 2)
+    var rng = SeededRandom(seed: 2)
     for round in 0..<20_000 {
       var bytes = CodecTests.encoded(Self.messages[round % Self.messages.count])
-      if round % 4 == 0 { bytes = [UInt8(dice.below(14))] + dice.bytes(upTo: 80) }
-      for _ in 0..<round % 4 { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
+      if round % 4 == 0 { bytes = [UInt8(rng.below(14))] + rng.bytes(upTo: 80) }
+      for _ in 0..<round % 4 { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
       guard let message = try? CodecTests.decoded(bytes, as: MeshMessage.self) else { continue }
       #expect(message.wireSize == CodecTests.encoded(message).count)
     }
@@ -137,12 +142,12 @@ struct MeshCodecTests {
       writer.write(work)
       return CodecTests.encoded(MeshMessage.packet(ask)).dropLast(8) + writer.bytes
     }
-    func isRefused(_ work: UInt64) -> Bool { (try? CodecTests.decoded(bytes(work), as: MeshMessage.self)) == nil }
-    #expect(!isRefused(315_576_000_000_000_000) && isRefused(315_576_000_000_000_001))
-    #expect(isRefused(.max) && isRefused(1 << 63))
+    func isRejected(_ work: UInt64) -> Bool { (try? CodecTests.decoded(bytes(work), as: MeshMessage.self)) == nil }
+    #expect(!isRejected(315_576_000_000_000_000) && isRejected(315_576_000_000_000_001))
+    #expect(isRejected(.max) && isRejected(1 << 63))
   }
 
-  @Test("Lessons with an invalid flag are rejected")
+  @Test("Shared experience with an invalid flag is rejected")
   func flag() {
     var bytes = CodecTests.encoded(Self.messages.first { $0.kind == 13 }!)
     bytes[1] = 2

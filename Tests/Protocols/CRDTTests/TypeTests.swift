@@ -1,5 +1,6 @@
 import FaultlineCRDT
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Replicated data types")
@@ -9,7 +10,8 @@ struct TypeTests {
 
   @Test("Counters add up the changes of every replica exactly once")
   func counters() {
-    var (one, two) = (PNCounter(), PNCounter())
+    var one = PNCounter()
+    var two = PNCounter()
     _ = one.add(5, by: a)
     _ = two.add(-9, by: b)
     one.merge(two)
@@ -17,7 +19,7 @@ struct TypeTests {
     two.merge(one)
     #expect(one.value == -4 && two.value == -4)
     _ = one.add(.min, by: a)
-    #expect(one.value == .min, "and stand still where there are no more numbers")
+    #expect(one.value == .min, "the value saturates")
     var grows = GCounter()
     _ = grows.add(.max, by: a)
     _ = grows.add(1, by: a)
@@ -27,8 +29,10 @@ struct TypeTests {
 
   @Test("Merging two causal contexts with many gaps gives the union of their dots", arguments: 1...20)
   func manyGaps(seed: Int) {
-    var numbers = Numbers(seed)
-    var (one, two, union) = (CausalContext(), CausalContext(), CausalContext())
+    var numbers = SeededRandom(seed)
+    var one = CausalContext()
+    var two = CausalContext()
+    var union = CausalContext()
     for index in 0..<120 {
       let dot = Dot(numbers.next(below: 2) == 0 ? a : b, UInt64(1 + numbers.next(below: 80)))
       if index.isMultiple(of: 2) { one.insert(dot) } else { two.insert(dot) }
@@ -41,16 +45,17 @@ struct TypeTests {
 
   @Test("An addition wins over a concurrent removal, and loses to a removal that knew of it")
   func addWins() {
-    var (one, two) = (ORSet<UInt64>(), ORSet<UInt64>())
+    var one = ORSet<UInt64>()
+    var two = ORSet<UInt64>()
     _ = one.add(1, by: a)
     two.merge(one)
     _ = two.remove(1)
     _ = one.add(1, by: a)
-    #expect(one.merged(with: two).contains(1), "added again meanwhile")
+    #expect(one.merged(with: two).contains(1), "the element was added again concurrently")
     one.merge(two)
     two.merge(one)
     _ = two.remove(1)
-    #expect(!one.merged(with: two).contains(1), "removed by who knew all additions")
+    #expect(!one.merged(with: two).contains(1), "the removal observed all additions")
   }
 
   @Test("A set does not grow when elements are repeatedly added and removed")
@@ -75,7 +80,7 @@ struct TypeTests {
     #expect(copy == source)
   }
 
-  @Test("In every history of two replicas, an element exists if an addition of it was not removed")
+  @Test("In every history of two replicas, an element exists if an addition of it was not removed", .slow)
   func specification() {
     // Each replica can add, remove, or merge the other's state.
     struct World {
@@ -86,7 +91,8 @@ struct TypeTests {
       var additions = 0
 
       mutating func move(_ letter: Int) {
-        let (who, what) = (letter / 3, letter % 3)
+        let who = letter / 3
+        let what = letter % 3
         switch what {
         case 0:
           _ = sets[who].add(7, by: ReplicaID(NodeID(UInt32(who))))
@@ -141,12 +147,13 @@ struct TypeTests {
     _ = map.write(nil, under: 1, at: HybridTimestamp(wall: 2, logical: 0, replica: a))
     #expect(map[1] == nil && map.keys.isEmpty && map.timestamp(of: 1) != nil)
     map.merge(old)
-    #expect(map[1] == nil, "what is older does not come back")
+    #expect(map[1] == nil, "an older write does not restore the value")
   }
 
   @Test("A removal from a remove-wins set wins over a concurrent addition, and loses to a later one")
   func removeWins() {
-    var (one, two) = (RemoveWinsSet<String>(), RemoveWinsSet<String>())
+    var one = RemoveWinsSet<String>()
+    var two = RemoveWinsSet<String>()
     one.remove("x", by: a)
     two.add("x", by: b)
     two.merge(one)
@@ -155,7 +162,7 @@ struct TypeTests {
     #expect(one.merged(with: two).elements == ["x"])
   }
 
-  @Test("A two-phase set never takes a removed element back")
+  @Test("A removed element cannot be added to a two-phase set again")
   func twoPhases() {
     var set = TwoPhaseSet<Int>()
     set.add(1)
@@ -177,9 +184,10 @@ struct TypeTests {
     #expect(register.values == ["both"])
   }
 
-  @Test("A rule combines concurrent writes, but not a write with those that it has replaced")
+  @Test("A merge rule combines concurrent writes, but not overwritten ones")
   func customRule() {
-    var (one, two) = (CustomRegister<Lowest>(), CustomRegister<Lowest>())
+    var one = CustomRegister<Lowest>()
+    var two = CustomRegister<Lowest>()
     one.write(5, by: a)
     two.write(3, by: b)
     one.merge(two)
@@ -188,9 +196,10 @@ struct TypeTests {
     #expect(one.merged(with: two).value == 9)
   }
 
-  @Test("Different concurrent writes wait for a person, whose choice resolves them everywhere")
+  @Test("Conflicting concurrent writes await manual review, which resolves them on all replicas")
   func review() {
-    var (one, two) = (Card(), Card())
+    var one = Card()
+    var two = Card()
     one.due.write(1, by: a)
     two.due.write(1, by: b)
     one.comments.update("first") { $0.write(7, by: a) }
@@ -204,7 +213,7 @@ struct TypeTests {
     #expect(two.conflicts.isEmpty && two.comments["first"].value == 8)
   }
 
-  @Test("Removing a key of a map leaves what was added to its value concurrently")
+  @Test("Removing a map key preserves concurrent additions to its value")
   func nested() {
     var one = ORMap<String, ORSet<Int>>()
     one.update("k") { $0.add(1, by: a) }
@@ -214,9 +223,10 @@ struct TypeTests {
     #expect(one.keys.isEmpty && one.merged(with: two)["k"].elements == [2])
   }
 
-  @Test("A tombstone stays as long as an addition that has lost to it is not stable")
+  @Test("A tombstone is kept until every addition that it overrides is stable")
   func unstableLoser() {
-    var (one, two) = (RemoveWinsSet<Int>(), RemoveWinsSet<Int>())
+    var one = RemoveWinsSet<Int>()
+    var two = RemoveWinsSet<Int>()
     one.remove(1, by: a)
     let stable = one
     one.merge(two.add(1, by: b))
@@ -227,7 +237,8 @@ struct TypeTests {
 
   @Test("A version vector covers another if it contains all of the other's changes")
   func vectors() {
-    var (one, two) = (VersionVector(), VersionVector())
+    var one = VersionVector()
+    var two = VersionVector()
     #expect(one.covers(two) && two.covers(one))
     _ = one.next(a)
     #expect(one.covers(two) && !two.covers(one))
@@ -266,12 +277,13 @@ struct HybridClockTests {
 
   @Test("An effect has a later timestamp than its cause, even if wall clocks are hours apart")
   func causality() {
-    var (early, late) = (HybridClock(), HybridClock())
+    var early = HybridClock()
+    var late = HybridClock()
     let cause = late.tick(at(7_200), b)
     early.receive(cause)
     #expect(early.tick(at(0), a) > cause)
     late.receive(HybridTimestamp(wall: 0, logical: 9, replica: a))
-    #expect(late.tick(at(7_200), b) > cause, "what is older changes nothing")
+    #expect(late.tick(at(7_200), b) > cause, "an older timestamp does not move the clock back")
   }
 
   @Test("A logical counter that overflows advances the wall time instead")

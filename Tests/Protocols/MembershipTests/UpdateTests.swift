@@ -10,7 +10,8 @@ struct UpdateTests {
 
   /// The paper's table; nil for combinations that it does not define.
   static func paper(_ new: Membership.Update, over held: Membership.Update) -> Bool? {
-    let (i, j) = (new.incarnation, held.incarnation)
+    let i = new.incarnation
+    let j = held.incarnation
     return switch (new.status, held.status) {
     case (.alive, .suspect), (.alive, .alive): i > j
     case (.suspect, .suspect): i > j
@@ -25,7 +26,8 @@ struct UpdateTests {
   func table() {
     for new in Self.claims {
       for held in Self.claims {
-        let (i, j) = (new.incarnation, held.incarnation)
+        let i = new.incarnation
+        let j = held.incarnation
         let expected: Bool
         switch (new.status, held.status) {
         case (.dead, .alive), (.dead, .suspect): expected = i >= j
@@ -58,7 +60,7 @@ struct UpdateTests {
 
   @Test("Updates in any order lead to the same result")
   func order() {
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     for _ in 0..<200 {
       var claims = Self.claims
       var roster = Roster()
@@ -73,7 +75,7 @@ struct UpdateTests {
 struct RosterTests {
   @Test("The roster's counts and records match those of a plain array")
   func table() {
-    var draws = Draws(2)
+    var draws = SeededRandom(2)
     var roster = Roster()
     var table: [Membership.Update] = (0..<20).map { Membership.Update(n($0), .alive, incarnation: 0) }
     for _ in 0..<500 {

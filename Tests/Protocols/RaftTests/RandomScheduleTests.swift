@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineTestTraits
 import Testing
 
 /// Message loss, duplication and reordering, slow disks and crashes, all chosen at random from a seed.
@@ -28,7 +29,7 @@ struct RandomScheduleTests {
       return Int(choices.choose(Purpose(901, "schedule"), Entities(0), draws, below: UInt64(bound)))
     }
     var outcome = Outcome(cluster: Cluster(size, rules: rules, batch: 2))
-    outcome.cluster.promptDisks = false
+    outcome.cluster.completesWritesImmediately = false
     var reads: [Read] = []
     for step in 0..<1500 {
       let node = roll(size)
@@ -46,7 +47,7 @@ struct RandomScheduleTests {
         reads.removeAll { $0.node == node }
       case 46..<50:
         let now = cluster.servers[node].now
-        var answer = ReadAnswer.notLeader
+        var answer = ReadRequestResult.notLeader
         cluster.servers[node].step { raft, actions in
           answer = raft.read()
           raft.replicate(at: now, &actions)
@@ -112,14 +113,16 @@ struct RandomScheduleTests {
   }
 
   @Test(
-    "Each term has one leader, committed entries persist, and no read misses one", arguments: [1, 2, 3, 5],
+    "Each term has one leader, committed entries persist, and no read misses one", .slow, arguments: [1, 2, 3, 5],
     0..<40 as Range<UInt64>)
   func safety(size: Int, seed: UInt64) {
     let outcome = Self.run(size: size, seed: seed)
-    var (cluster, leaders, committed) = (outcome.cluster, outcome.leaders, outcome.committed)
+    var cluster = outcome.cluster
+    var leaders = outcome.leaders
+    var committed = outcome.committed
     #expect(!leaders.isEmpty)
     // Without further faults the cluster must make progress.
-    cluster.promptDisks = true
+    cluster.completesWritesImmediately = true
     cluster.network = []
     // A stale leader learns of the newer term.
     for node in cluster.leaders { cluster.heartbeat(node) }
@@ -138,22 +141,23 @@ struct RandomScheduleTests {
     #expect(cluster.servers.allSatisfy { $0.raft.commit == index && $0.raft.log == cluster[best].log })
   }
 
-  @Test("Random schedules cause leader changes, commits and confirmed reads")
-  func worth() {
+  @Test("Random schedules cause leader changes, commits and confirmed reads", .slow)
+  func coverage() {
     let runs = (0..<20).map { Self.run(size: 3, seed: $0) }
     #expect(runs.map(\.leaders.count).reduce(0, +) > 100)
     #expect(runs.map(\.committed.count).reduce(0, +) > 250)
     #expect(runs.map(\.confirmed).reduce(0, +) > 50)
   }
 
-  @Test("Safety also holds with pre-vote and check quorum", arguments: [1, 3, 5], 100..<140 as Range<UInt64>)
+  @Test(
+    "Safety also holds with pre-vote and check quorum", .slow, arguments: [1, 3, 5], 100..<140 as Range<UInt64>)
   func withEveryRule(size: Int, seed: UInt64) {
     let outcome = Self.run(size: size, seed: seed, rules: .standard)
     #expect(outcome.cluster.servers.contains { $0.raft.term > 0 })
   }
 
-  @Test("With all rules enabled, leaders still change, entries commit and reads are confirmed")
-  func worthWithEveryRule() {
+  @Test("With all rules enabled, leaders still change, entries commit and reads are confirmed", .slow)
+  func coverageWithEveryRule() {
     let runs = (100..<120).map { Self.run(size: 3, seed: $0, rules: .standard) }
     #expect(runs.map(\.leaders.count).reduce(0, +) > 40)
     #expect(runs.map(\.committed.count).reduce(0, +) > 100)

@@ -12,8 +12,8 @@ struct ReadTests {
   }
 
   /// Requests a read and starts the heartbeat round that it waits for.
-  static func ask(_ cluster: inout Cluster, _ node: Int) -> ReadAnswer {
-    var answer = ReadAnswer.notLeader
+  static func ask(_ cluster: inout Cluster, _ node: Int) -> ReadRequestResult {
+    var answer = ReadRequestResult.notLeader
     let now = cluster.servers[node].now
     cluster.servers[node].step { raft, actions in
       answer = raft.read()
@@ -33,15 +33,15 @@ struct ReadTests {
     cluster.heartbeat(0)
     // The round in progress does not count: it began before the read.
     guard case .waiting = Self.ask(&cluster, 0) else {
-      Issue.record("the leader does not take the read")
+      Issue.record("the leader did not accept the read")
       return
     }
     cluster.settle { from, to in !(from == 0 || to == 0) }
     #expect(Self.readable(cluster.servers[0]) == [1])
   }
 
-  @Test("A leader that is cut off from the others never confirms a read")
-  func cutOff() {
+  @Test("A partitioned leader never confirms a read")
+  func partitioned() {
     var cluster = Self.cluster()
     _ = Self.ask(&cluster, 0)
     cluster.settle { _, _ in true }
@@ -66,7 +66,7 @@ struct ReadTests {
   func follower() {
     var cluster = Self.cluster()
     guard case .waiting = Self.ask(&cluster, 1) else {
-      Issue.record("the follower does not take the read")
+      Issue.record("the follower did not accept the read")
       return
     }
     cluster.settle()
@@ -118,7 +118,7 @@ struct ReadTests {
     var cluster = Cluster(3, rules: rules)
     for node in cluster.servers.indices { cluster.servers[node].now = .zero + .seconds(1) }
     cluster.elect(0)
-    var answers: [ReadAnswer] = []
+    var answers: [ReadRequestResult] = []
     var proposals: [Proposal] = []
     cluster.servers[0].step { raft, actions in
       for _ in 0..<3 { answers.append(raft.read()) }

@@ -10,7 +10,8 @@ struct RestartTests {
     cluster.elect(0)
     cluster.propose(0, [5])
     cluster.settle()
-    let (state, log) = (cluster[0].state, cluster[0].log)
+    let state = cluster[0].state
+    let log = cluster[0].log
     cluster.servers[0].crashAndRestart()
     #expect(cluster[0].state == state && cluster[0].log == log)
     #expect(cluster[0].role == .follower && cluster[0].commit == 0 && cluster[0].leader == nil)
@@ -19,7 +20,7 @@ struct RestartTests {
 
   @Test("A server that voted before a crash rejects other candidates of that term")
   func voteSurvives() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     _ = server.receive(voteRequest(1), from: 1)
     server.completeWrites()
     server.crashAndRestart()
@@ -29,7 +30,7 @@ struct RestartTests {
 
   @Test("A vote that is lost in a crash was never sent")
   func unsyncedVote() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     _ = server.receive(voteRequest(1), from: 1)
     #expect(server.outbox.isEmpty)
     server.crashAndRestart()

@@ -145,11 +145,11 @@ struct SnapshotTests {
   }
 
   static func install(
-    _ snapshot: Snapshot, offset: Int = 0, _ piece: [UInt8]? = nil, term: Term = 5
+    _ snapshot: Snapshot, offset: Int = 0, _ chunk: [UInt8]? = nil, term: Term = 5
   ) -> Message {
     .installSnapshot(
       InstallSnapshot(
-        term: term, round: 3, name: snapshot.name, offset: UInt64(offset), piece: piece ?? snapshot.content))
+        term: term, round: 3, name: snapshot.name, offset: UInt64(offset), chunk: chunk ?? snapshot.content))
   }
 
   static func replies(_ actions: [Action]) -> [SnapshotReply.Result] {
@@ -171,12 +171,12 @@ struct SnapshotTests {
     #expect(server.raft.snapshot?.lastIndex == 1 && !take(1, 1) && take(2, 1))
   }
 
-  @Test("A follower accepts the pieces of a snapshot in order, and each only once")
-  func pieces() {
+  @Test("A follower accepts snapshot chunks in order, and each only once")
+  func chunks() {
     var server = Self.follower([1])
     let snapshot = Self.snapshot(4, 2, [1, 2, 3, 4, 5])
-    func hear(_ offset: Int, _ piece: [UInt8]) -> [SnapshotReply.Result] {
-      Self.replies(server.receive(Self.install(snapshot, offset: offset, piece), from: 1))
+    func hear(_ offset: Int, _ chunk: [UInt8]) -> [SnapshotReply.Result] {
+      Self.replies(server.receive(Self.install(snapshot, offset: offset, chunk), from: 1))
     }
     #expect(hear(0, []) == [.holds(0)])
     #expect(hear(2, [3, 4]) == [.holds(0)])
@@ -192,7 +192,7 @@ struct SnapshotTests {
   }
 
   @Test("A snapshot that is damaged, too large or rejected by the application changes nothing")
-  func refused() {
+  func rejection() {
     var rules = Rules.paper
     rules.limits.snapshotBytes = 4
     var server = Self.follower([1, 1], rules: rules)
@@ -202,7 +202,7 @@ struct SnapshotTests {
     let small = Self.snapshot(4, 2, [1, 2, 3])
     #expect(Self.replies(server.receive(Self.install(small, [1, 2, 4]), from: 1)) == [.refused])
     #expect(server.receive(Self.install(small), from: 1).contains(.examine(small)))
-    let answer = server.step { $0.refuse(&$1) }
+    let answer = server.step { $0.reject(&$1) }
     #expect(Self.replies(answer) == [.refused])
     #expect(server.raft.log == before && server.raft.commit == 0 && server.raft.snapshot == nil)
   }
@@ -213,7 +213,7 @@ struct SnapshotTests {
     let snapshot = Self.snapshot(4, 2)
     server.receive(Self.install(snapshot), from: 1)
     server.step { $0.accept(snapshot, &$1) }
-    #expect(server.raft.commit == 0, "not before it is durable")
+    #expect(server.raft.commit == 0, "the snapshot is not durable yet")
     server.completeWrite()
     #expect(server.actions.contains(.install(snapshot)))
     #expect(server.raft.term == 5 && server.raft.commit == 4 && server.raft.log.lastIndex == 4)
@@ -232,7 +232,7 @@ struct SnapshotTests {
     server.completeWrites()
     server.receive(.voteReply(VoteReply(term: 6, granted: true)), from: 1)
     #expect(server.raft.role == .leader && server.raft.progress[0].match == 4)
-    // The leader's own entry is not durable yet, and one other copy is no majority.
+    // The leader's own entry is not durable yet, and one other copy is not a majority.
     server.receive(.appendReply(AppendReply(term: 6, round: 1, result: .matched(5))), from: 1)
     #expect(server.raft.commit == 4)
     server.completeWrites()

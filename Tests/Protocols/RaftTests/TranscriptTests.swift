@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineTestTraits
 import FaultlineTranscripts
 import Foundation
 import Testing
@@ -7,19 +8,19 @@ import Testing
 /// Runs of Raft servers recorded as text, checked by hand against the paper.
 @Suite("Transcripts")
 struct TranscriptTests {
-  static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+  static let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("Transcripts")
 
-  static let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? [])
+  static let names = ((try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? [])
     .filter { $0.hasSuffix(".txt") }.sorted()
 
   /// With `FAULTLINE_REWRITE=1` the test replaces the expected output with the actual one; git shows the difference.
-  @Test("A transcript's commands produce its expected output", arguments: names)
+  @Test("A transcript's commands produce its expected output", .slow, arguments: names)
   func conversation(name: String) throws {
-    let place = Self.folder.appendingPathComponent(name)
-    let (text, differences) = Transcript(try String(contentsOf: place, encoding: .utf8)).run()
+    let index = Self.directory.appendingPathComponent(name)
+    let (text, differences) = Transcript(try String(contentsOf: index, encoding: .utf8)).run()
     if ProcessInfo.processInfo.environment["FAULTLINE_REWRITE"] == "1" {
-      try text.write(to: place, atomically: true, encoding: .utf8)
+      try text.write(to: index, atomically: true, encoding: .utf8)
       return
     }
     for difference in differences { Issue.record("\(name): - is written, + happened\n\(difference)") }
@@ -27,33 +28,33 @@ struct TranscriptTests {
 
   @Test("The transcript in the documentation produces the output shown there")
   func documentation() throws {
-    let place = Self.folder.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+    let index = Self.directory.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent()
-      .appendingPathComponent("docs/transcripts.md")
-    let page = try String(contentsOf: place, encoding: .utf8)
+      .appendingPathComponent("docs/internals/transcripts.md")
+    let page = try String(contentsOf: index, encoding: .utf8)
     let parts = page.components(separatedBy: "```transcript\n")
     try #require(parts.count == 2)
     let example = parts[1].components(separatedBy: "```")[0]
     let (text, differences) = Transcript(example).run()
     if ProcessInfo.processInfo.environment["FAULTLINE_REWRITE"] == "1" {
       let rest = parts[1].dropFirst(example.count)
-      try (parts[0] + "```transcript\n" + text + rest).write(to: place, atomically: true, encoding: .utf8)
+      try (parts[0] + "```transcript\n" + text + rest).write(to: index, atomically: true, encoding: .utf8)
       return
     }
     for difference in differences { Issue.record("- is written, + happened\n\(difference)") }
   }
 
-  @Test("The folder contains transcripts, and each has expected output")
-  func folderIsFull() throws {
+  @Test("The directory contains transcripts, and each has expected output")
+  func transcriptsExist() throws {
     #expect(Self.names.count > 30)
     for name in Self.names {
-      let text = try String(contentsOf: Self.folder.appendingPathComponent(name), encoding: .utf8)
+      let text = try String(contentsOf: Self.directory.appendingPathComponent(name), encoding: .utf8)
       #expect(text.contains("\n\(Transcript.rule)\n"), "\(name)")
     }
   }
 
   @Test("A transcript may have a byte order mark, and lines that end with CR LF")
-  func foreignLines() {
+  func lineEndings() {
     #expect(Lines.all(in: "\u{FEFF}a\rb\r\n\r\nc\u{2028}\n\u{FEFF}d") == ["a\rb", "", "c\u{2028}", "\u{FEFF}d"])
     let text = Transcript("add nodes 1\n----\n").run().text
     #expect(
@@ -101,14 +102,14 @@ struct TranscriptTests {
       ("  campaign n4", "column 12: found 'n4', expected a node, n1 to n3"),
       ("deliver n1 n2", "column 12: found 'n2', expected '->' between sender and receiver"),
       ("deliver Heartbet", "did you mean 'Heartbeat'?"),
-      ("deliver m9", "column 1: no message m9 is under way"),
+      ("deliver m9", "column 1: no message m9 is in flight"),
       ("reorder m2 m1 m2", "column 15: found 'm2', expected each message once"),
       ("propose n1", "column 11: found the end of the line"),
-      ("propose n1 \"x", "column 12: found a quoted text without an end"),
+      ("propose n1 \"x", "column 12: found an unterminated string"),
       ("propose n1 \"\\x\"", "found a lone '\\'"),
-      ("timeout n1 1s", "expected a time-out in the cluster's range, 150ms to below 300ms"),
+      ("timeout n1 1s", "expected a timeout in the cluster's range, 150ms to below 300ms"),
       ("restart n1", "column 1: n1 is up"),
-      ("write n1", "n1 has no write under way"),
+      ("write n1", "n1 has no write in flight"),
       ("cut n1 n2 n3", "expected nodes on both sides"),
       ("cut n1 | n1", "expected each node once"),
       ("disconnect n1 n1", "expected another node"),
@@ -127,8 +128,8 @@ struct TranscriptTests {
   @Test(
     "Initial disk contents that Raft cannot produce are rejected",
     arguments: [
-      ("n1.log=2,1", "terms that fall"), ("n1.log=1,2 n1.term=1", "behind its log's last term 2"),
-      ("n1.log=1,1,2 n2.log=1,2,2", "agree at index 3 and not before it"), ("n1.vote=n2", "term 0"),
+      ("n1.log=2,1", "has invalid terms"), ("n1.log=1,2 n1.term=1", "behind its log's last term 2"),
+      ("n1.log=1,1,2 n2.log=1,2,2", "agree at index 3 but not before it"), ("n1.vote=n2", "term 0"),
       ("n1.log=1 n1.term=1 n2.term=0 n3.term=0", "a majority could still elect"),
     ])
   func impossibleDisks(settings: String, message: String) {
@@ -137,7 +138,7 @@ struct TranscriptTests {
     #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
   }
 
-  @Test("Random commands never trap", arguments: 0..<40)
+  @Test("Random commands never trap", .slow, arguments: 0..<40)
   func noise(seed: UInt64) {
     var state = seed &* 0x9E37_79B9_7F4A_7C15 &+ 1
     func draw(_ bound: Int) -> Int {
@@ -153,7 +154,7 @@ struct TranscriptTests {
     let preVote = seed % 2 == 0 ? "on" : "off"
     _ = try? script.execute("add nodes 3 batch=2 in-flight=3 pre-vote=\(preVote) check-quorum=on")
     for _ in 0..<600 {
-      let command = Script.words[draw(Script.words.count)]
+      let command = Script.keywords[draw(Script.keywords.count)]
       // `new` would remove the cluster.
       if command == "new" { continue }
       let words = (0..<draw(4)).map { _ in others[draw(others.count)] }

@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Routing message encoding")
@@ -11,13 +12,13 @@ struct CodecTests {
       Advert(
         origin: node(7), sequence: 3,
         links: [
-          LinkReport(neighbour: node(1), cost: 1, isDown: true),
-          LinkReport(neighbour: node(9_999), cost: 65_535, isDown: false),
+          LinkReport(neighbor: node(1), cost: 1, isDown: true),
+          LinkReport(neighbor: node(9_999), cost: 65_535, isDown: false),
         ]),
       Advert(origin: node(2), sequence: (1 << 62) - 1, links: []),
     ]),
-    .summary(Summary(count: 0, sum: 0, isAnswer: false)),
-    .summary(Summary(count: .max, sum: .max, isAnswer: true)),
+    .summary(Summary(count: 0, sum: 0, isResponse: false)),
+    .summary(Summary(count: .max, sum: .max, isResponse: true)),
   ]
 
   static func bytes(_ message: Message) -> [UInt8] {
@@ -41,7 +42,7 @@ struct CodecTests {
     #expect(Int(message.kind) < Message.kinds.count)
   }
 
-  @Test("Decoding fails for a truncated message and for one with an extra byte", arguments: messages)
+  @Test("Decoding fails for a truncated message and for one with an extra byte", .slow, arguments: messages)
   func truncated(message: Message) {
     let bytes = Self.bytes(message)
     for count in bytes.indices {
@@ -51,7 +52,7 @@ struct CodecTests {
   }
 
   @Test(
-    "Decoding damaged bytes fails or returns another message, which a node handles without trapping",
+    "Decoding damaged bytes fails or returns another message, which a node handles without trapping", .slow,
     arguments: messages)
   func damaged(message: Message) throws {
     let bytes = Self.bytes(message)
@@ -75,9 +76,9 @@ struct CodecTests {
     }
   }
 
-  @Test("Decoding arbitrary bytes never traps", arguments: 1...20)
+  @Test("Decoding arbitrary bytes never traps", arguments: sampled(1...20))
   func arbitrary(seed: Int) {
-    var draws = Draws(UInt64(seed))
+    var draws = SeededRandom(UInt64(seed))
     for _ in 0..<500 {
       // Mostly zeros and small numbers, so that some counts are valid.
       let bytes = (0..<draws.below(60)).map { _ in UInt8(draws.below(4) == 0 ? draws.below(3) : 0) }
@@ -100,16 +101,17 @@ struct CodecTests {
 
   @Test("Every field of a message is in its digest")
   func digests() {
-    func advert(_ origin: Int, _ sequence: UInt64, _ neighbour: Int, _ cost: UInt32, _ isDown: Bool) -> Message {
-      let report = LinkReport(neighbour: node(neighbour), cost: cost, isDown: isDown)
+    func advert(_ origin: Int, _ sequence: UInt64, _ neighbor: Int, _ cost: UInt32, _ isDown: Bool) -> Message {
+      let report = LinkReport(neighbor: node(neighbor), cost: cost, isDown: isDown)
       return .adverts([Advert(origin: node(origin), sequence: sequence, links: [report])])
     }
     let variants: [Message] =
       Self.messages + [
         advert(1, 1, 1, 1, true), advert(2, 1, 1, 1, true), advert(1, 2, 1, 1, true), advert(1, 1, 2, 1, true),
         advert(1, 1, 1, 2, true), advert(1, 1, 1, 1, false),
-        .summary(Summary(count: 1, sum: 0, isAnswer: false)), .summary(Summary(count: 0, sum: 1, isAnswer: false)),
-        .summary(Summary(count: 0, sum: 0, isAnswer: true)),
+        .summary(Summary(count: 1, sum: 0, isResponse: false)),
+        .summary(Summary(count: 0, sum: 1, isResponse: false)),
+        .summary(Summary(count: 0, sum: 0, isResponse: true)),
       ]
     let digests = variants.map { message in
       var digest = Digest()
@@ -120,10 +122,10 @@ struct CodecTests {
   }
 
   @Test("A message's description names the origins and their links")
-  func words() {
+  func descriptions() {
     #expect(
       Self.messages[2].summary
         == "n8 no. 3: n2 down, n10000 costs 65535; n3 no. 4611686018427387903: as planned")
-    #expect(Self.messages[4].summary == "4,294,967,295\u{A0}adverts, sum ffffffffffffffff, an answer")
+    #expect(Self.messages[4].summary == "4,294,967,295\u{A0}adverts, sum ffffffffffffffff, response")
   }
 }

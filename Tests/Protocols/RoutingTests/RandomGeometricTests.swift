@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Random geometric graphs")
@@ -15,8 +16,8 @@ struct RandomGeometricTests {
     #expect(try graph != Self.build(200, 6, seed: seed + 1))
   }
 
-  /// A direct implementation without cells: all pairs in order, and Kruskal's algorithm over them.
-  static func plainly(_ nodes: Int, _ degree: Int, seed: UInt64) -> [[Int]] {
+  /// A reference implementation without a spatial grid: sorts all pairs and runs Kruskal's algorithm.
+  static func referenceLinks(_ nodes: Int, _ degree: Int, seed: UInt64) -> [[Int]] {
     let choices = Choices(seed: seed)
     let points = (0..<UInt64(nodes)).map { number in
       (0..<UInt64(2)).map { choices.choose(Purpose(200, ""), Entities(number), $0, below: 1 << 31) }
@@ -34,7 +35,8 @@ struct RandomGeometricTests {
     var piece = Array(0..<nodes)
     var edges: [[Int]] = []
     for (rank, pair) in pairs.enumerated() {
-      let (one, other) = (piece[pair.ends[0]], piece[pair.ends[1]])
+      let one = piece[pair.ends[0]]
+      let other = piece[pair.ends[1]]
       guard rank < (nodes * degree + 1) / 2 || one != other else { continue }
       edges.append(pair.ends)
       for index in piece.indices where piece[index] == other { piece[index] = one }
@@ -43,29 +45,30 @@ struct RandomGeometricTests {
   }
 
   @Test(
-    "The links are the closest pairs of nodes, and the shortest ones that connect the graph",
+    "The links are the closest pairs of nodes, and the shortest ones that connect the graph", .slow,
     arguments: [1, 2, 3, 5, 12, 40, 90])
   func nearestPairs(nodes: Int) throws {
     for degree in [0, 1, 2, 5, 8, nodes - 1] where degree < nodes {
       for seed: UInt64 in 1...4 {
         let links = Mesh(try Self.build(nodes, degree, seed: seed)).links
-        #expect(links == Self.plainly(nodes, degree, seed: seed), "mean degree \(degree), seed \(seed)")
+        #expect(links == Self.referenceLinks(nodes, degree, seed: seed), "mean degree \(degree), seed \(seed)")
       }
     }
   }
 
   @Test(
-    "The graph is connected, with the requested number of links and few extra ones", arguments: [2, 10, 100, 1_000])
+    "The graph is connected, with the requested number of links and few extra ones", .slow,
+    arguments: [2, 10, 100, 1_000])
   func counts(nodes: Int) throws {
     for degree in [1, 4, 8, 12] where degree < nodes {
       for seed: UInt64 in 1...5 {
         let graph = try Self.build(nodes, degree, seed: seed)
         #expect(graph.isConnected)
-        let wished = (nodes * degree + 1) / 2
-        #expect(graph.edgeCount >= wished)
-        #expect(graph.edgeCount < wished + nodes)
+        let requested = (nodes * degree + 1) / 2
+        #expect(graph.edgeCount >= requested)
+        #expect(graph.edgeCount < requested + nodes)
         // From a degree of 8 the graph is nearly connected: at most a tenth of the links are extra.
-        if degree >= 8, nodes >= 100 { #expect((graph.edgeCount - wished) * 10 <= wished) }
+        if degree >= 8, nodes >= 100 { #expect((graph.edgeCount - requested) * 10 <= requested) }
       }
     }
   }
@@ -79,11 +82,11 @@ struct RandomGeometricTests {
     // Rings of equal width around a point have 1, 3, 5 and 7 sixteenths of the disc's area.
     for cost in 1...4 {
       let share = 10_000 * (2 * cost - 1) / 16
-      #expect(abs(counts[cost] - share) * 5 < share, "\(counts[cost]) links cost \(cost), not some \(share)")
+      #expect(abs(counts[cost] - share) * 5 < share, "\(counts[cost]) links cost \(cost); expected about \(share)")
     }
   }
 
-  @Test("A graph of ten thousand nodes is connected, without too many links", arguments: [0, 2, 8, 64])
+  @Test("A graph of ten thousand nodes is connected, without too many links", .slow, arguments: [0, 2, 8, 64])
   func large(degree: Int) throws {
     let graph = try Self.build(10_000, degree, seed: 7)
     #expect(graph.isConnected)

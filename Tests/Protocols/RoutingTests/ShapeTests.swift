@@ -12,7 +12,7 @@ struct ShapeTests {
   private func depth(_ topology: Topology) -> Int? {
     var (seen, level, depth): (Set, Set, Int) = ([NodeID(0)], [NodeID(0)], 0)
     while seen.count < topology.nodes {
-      level = Set(level.flatMap(topology.neighbours)).subtracting(seen)
+      level = Set(level.flatMap(topology.neighbors)).subtracting(seen)
       guard !level.isEmpty else { return nil }
       seen.formUnion(level)
       depth += 1
@@ -20,7 +20,7 @@ struct ShapeTests {
     return depth
   }
 
-  @Test("Each shape connects any number of nodes, without loops or double links", arguments: 1...9, 1...4)
+  @Test("Each shape connects any number of nodes, without self-loops or duplicate links", arguments: 1...9, 1...4)
   func small(nodes: Int, number: Int) throws {
     for shape in [
       Shape.tree(children: number), .smallWorld(shortcuts: number - 1, seed: 1), .scaleFree(links: number, seed: 1),
@@ -28,7 +28,7 @@ struct ShapeTests {
       let topology = try Topology(nodes: nodes, shape: shape)
       #expect(depth(topology) != nil)
       for node in (0..<UInt32(nodes)).map(NodeID.init) {
-        #expect(Set(topology.neighbours(of: node)).subtracting([node]).count == topology.degree(of: node))
+        #expect(Set(topology.neighbors(of: node)).subtracting([node]).count == topology.degree(of: node))
       }
     }
   }

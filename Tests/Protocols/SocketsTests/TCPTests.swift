@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineSockets
+import FaultlineTestTraits
 import Testing
 
 /// Two hosts that are 5 ms apart, with a connection from the first to the second.
@@ -10,7 +11,7 @@ private struct Pair {
   /// The delay of each copy of a packet that arrives.
   var delays: (Packet) -> [Nanoseconds] = { _ in [.milliseconds(5)] }
   var sent: [(at: Instant, packet: Packet)] = []
-  private var flying: [(at: Instant, packet: Packet)] = []
+  private var inFlight: [(at: Instant, packet: Packet)] = []
 
   init(isCut: Bool = false, _ configure: (inout SocketOptions) -> Void = { _ in }) throws {
     let address = SocketAddress(ip: hosts[1].ip, port: 80)
@@ -36,17 +37,17 @@ private struct Pair {
     while true {
       for host in hosts.indices {
         hosts[host].clock = now
-        for (at, packet) in flying where at == now && packet.destination.ip == hosts[host].ip {
+        for (at, packet) in inFlight where at == now && packet.destination.ip == hosts[host].ip {
           hosts[host].receive(packet)
         }
         for packet in hosts[host].transmit() {
           sent.append((now, packet))
-          flying += delays(packet).map { (now + $0, packet) }
+          inFlight += delays(packet).map { (now + $0, packet) }
         }
       }
-      flying.removeAll { [now] in $0.at == now }
+      inFlight.removeAll { [now] in $0.at == now }
       guard now < end else { return }
-      now = (flying.map(\.at) + hosts.map(\.deadline)).reduce(end, min)
+      now = (inFlight.map(\.at) + hosts.map(\.deadline)).reduce(end, min)
     }
   }
 
@@ -74,9 +75,12 @@ private struct Pair {
 struct TCPTests {
   private static let long = (0..<700_000).map { UInt8($0 % 251) }
 
-  @Test("Both streams arrive whole although packets are lost, duplicated and reordered", arguments: UInt64(1)...30)
+  @Test(
+    "Both streams arrive intact despite packet loss, duplication and reordering", arguments: sampled(UInt64(1)...30)
+  )
   func badNetwork(seed: UInt64) throws {
-    var (pair, digest) = (try Pair(), Digest())
+    var pair = try Pair()
+    var digest = Digest()
     func random(below bound: UInt64) -> Int {
       digest.fold(seed)
       return Int(digest.words.low % bound)
@@ -84,7 +88,9 @@ struct TCPTests {
     pair.delays = { _ in
       (0..<[0, 1, 1, 1, 1, 2][random(below: 6)]).map { _ in .milliseconds(1 + Int64(random(below: 30))) }
     }
-    var (written, read, ended) = ([0, 0], [[UInt8](), []], [false, false])
+    var written = [0, 0]
+    var read = [[UInt8](), []]
+    var ended = [false, false]
     while ended != [true, true], pair.now < .zero + .seconds(300) {
       let host = random(below: 2)
       written[host] += pair.write(Self.long[written[host]...].prefix(random(below: 90_000)), on: host)
@@ -101,14 +107,14 @@ struct TCPTests {
     #expect(isWhole && ended == [true, true])
   }
 
-  @Test("A connection attempt is repeated six times, and ends after 127 s")
+  @Test("A connection attempt is retried six times, and times out after 127 s")
   func connect() throws {
     var pair = try Pair(isCut: true)
     pair.expectTimeout(after: 127)
     #expect(pair.sent.map { ($0.at - .zero).seconds } == [0, 1, 3, 7, 15, 31, 63])
   }
 
-  @Test("Retransmissions double their distance, and end after 925 s")
+  @Test("Retransmissions back off exponentially, and time out after 925 s")
   func retransmission() throws {
     var pair = try Pair()
     pair.cut()
@@ -135,10 +141,11 @@ struct TCPTests {
     #expect(pair.sent.map(\.packet.kind) == [.probe, .probe, .probe, .reset])
   }
 
-  @Test("A sender waits for a reader for any time, and goes on even if the window update is lost")
+  @Test("A sender waits indefinitely on a zero window, and resumes even if the window update is lost")
   func closedWindow() throws {
     var pair = try Pair()
-    var (written, read) = (0, 0)
+    var written = 0
+    var read = 0
     for _ in 0..<3 {
       written += pair.write(Self.long[written...])
       pair.wait(.seconds(1_000))
@@ -152,7 +159,7 @@ struct TCPTests {
     #expect(read == written)
   }
 
-  @Test("A host that has rebooted resets a connection when it next hears of it")
+  @Test("A rebooted host resets an old connection on its next segment")
   func reboot() throws {
     var pair = try Pair()
     pair.hosts[1].reboot()

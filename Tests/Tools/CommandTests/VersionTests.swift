@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -16,17 +17,17 @@ struct VersionTests {
     #expect(
       promised == digest.hexadecimal,
       """
-      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Library/Faultline/Version.swift, and add \
+      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Library/Artifacts/Version.swift, and add \
       "NUMBER": "\(digest.hexadecimal)" to scenarios/versions.json; the entry of a released version never changes.
       """)
   }
 
-  @Test("Replaying a run from another version reports the versions, not nondeterminism")
+  @Test("Replaying a run from another version reports the versions, not nondeterminism", .slow)
   func replay() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let answer = try Tool.run("run", Tool.leaderCrash, "--out", folder, "--format", "json", "--quiet")
-      let run = try #require(try Tool.object(answer.output)["artifacts"] as? String)
-      let version = try #require(try Tool.object(answer.output)["version"] as? String)
+    try Tool.within { (directory: String) throws -> Void in
+      let result = try Tool.run("run", Tool.leaderCrash, "--out", directory, "--format", "json", "--quiet")
+      let run = try #require(try Tool.object(result.output)["artifacts"] as? String)
+      let version = try #require(try Tool.object(result.output)["version"] as? String)
       let tape = try String(contentsOfFile: "\(run)/tape.jsonl", encoding: .utf8)
       let lines = tape.replacing("\"version\":\"\(version)\"", with: "\"version\":\"0.1.9\"")
         .replacing(/"events":5000,(.*)"digest":"[0-9a-f]{32}"/) {
@@ -36,7 +37,7 @@ struct VersionTests {
       try lines.write(toFile: "\(run)/tape.jsonl", atomically: true, encoding: .utf8)
       let replay = try Tool.run("replay", run, "--quiet")
       #expect(replay.status == 65)
-      #expect(replay.errors.contains("version 0.1.9 made it, and this is \(version)"))
+      #expect(replay.errors.contains("recorded by version 0.1.9, and version \(version)"))
     }
   }
 }

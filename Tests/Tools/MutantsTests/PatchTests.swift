@@ -1,47 +1,48 @@
 import FaultlineMutants
+import FaultlineTestTraits
 import Foundation
 import Testing
 
-/// This package.
+/// The mutant patches in this repository.
 enum Package {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().path
 
-  static let folder = "\(root)/Tests/Mutants"
+  static let directory = "\(root)/Tests/Mutants"
 
-  /// Raft defects that other implementations have had.
-  static let ids = patches(in: folder)
+  /// The IDs of mutants that reproduce bugs from other Raft implementations.
+  static let ids = patches(in: directory)
 
-  /// Defects that this package has had, and known defects of replicated data types and control loops. Each has a
-  /// regression scenario, and none is in the published results.
-  static let others = ["mended", "crdt", "mesh"].flatMap { kind in
-    patches(in: "\(folder)/\(kind)").map { (kind, $0) }
+  /// Mutants for past bugs in this package, and for known bugs in replicated data types and control loops. Each has
+  /// a regression scenario, and none is in the published results.
+  static let others = ["fixed", "crdt", "mesh"].flatMap { kind in
+    patches(in: "\(directory)/\(kind)").map { (kind, $0) }
   }
 
-  /// Defects that tests catch, and no scenario.
-  static let tested = patches(in: "\(folder)/tested")
+  /// The IDs of mutants that are detected by tests rather than by scenarios.
+  static let tested = patches(in: "\(directory)/tested")
 
-  private static func patches(in folder: String) -> [String] {
-    ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
+  private static func patches(in directory: String) -> [String] {
+    ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
       .filter { $0.hasSuffix(".patch") }.map { String($0.dropLast(".patch".count)) }.sorted()
   }
 
   static func read(_ id: String) throws -> Mutant {
     let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? (tested.contains(id) ? "/tested" : "")
-    return try #require(try MutantFolder.read("\(folder)\(kind)", only: [id]).first)
+    return try #require(try MutantDirectory.read("\(directory)\(kind)", only: [id]).first)
   }
 }
 
 @Suite("The repository's mutants")
 struct OwnMutantTests {
   @Test(
-    "Every patch is complete and applies to the current sources",
+    "Every patch is complete and applies to the current sources", .slow,
     arguments: Package.ids + Package.others.map(\.1) + Package.tested)
   func applies(id: String) throws {
     let mutant = try Package.read(id)
     #expect(mutant.id == id && mutant.sentence.hasSuffix("."))
     #expect(mutant.fault != nil || mutant.oracle != nil)
-    let sources = try WorkTree(home: Package.root).sources()
+    let sources = try WorkTree(packageRoot: Package.root).sources()
     let planted = try mutant.planted(in: sources)
     let changed = sources.keys.filter { planted[$0] != sources[$0] }
     #expect(Set(changed) == Set(mutant.paths) && planted.count == sources.count)
@@ -55,9 +56,10 @@ struct OwnMutantTests {
   func small() throws {
     let mutants = try (Package.ids + Package.others.map(\.1)).map(Package.read)
     #expect(mutants.count >= 25)
-    let sources = try WorkTree(home: Package.root).sources()
+    let sources = try WorkTree(packageRoot: Package.root).sources()
     for mutant in mutants {
-      var (file, changed) = ([Substring](), 0)
+      var file = [Substring]()
+      var changed = 0
       // The next line of the file that the patch names.
       var next = 0
       for line in mutant.text.split(separator: "\n", omittingEmptySubsequences: false).drop(while: {
@@ -81,7 +83,7 @@ struct OwnMutantTests {
 
   @Test("Every known defect is either planted as a mutant or explained in the README")
   func table() throws {
-    let text = try String(contentsOfFile: "\(Package.folder)/README.md", encoding: .utf8)
+    let text = try String(contentsOfFile: "\(Package.directory)/README.md", encoding: .utf8)
     let rows = text.split(separator: "\n").filter { $0.hasPrefix("| D") }.map { $0.split(separator: " ")[1] }
     let known = (1...34).map { "D" + ($0 < 10 ? "0\($0)" : "\($0)") } + ["D44", "D45", "D46"]
     for id in known {
@@ -92,7 +94,7 @@ struct OwnMutantTests {
   }
 }
 
-@Suite("Reading and planting patches")
+@Suite("Parsing and applying patches")
 struct PatchTests {
   static let header = "id: x\nsentence: It is wrong.\nsource: y#1\nkind: safety\n\n"
   static let diff = """
@@ -128,22 +130,22 @@ struct PatchTests {
   }
 
   @Test("A patch that does not apply is reported with its file and line")
-  func misfit() {
+  func mismatch() {
     let error = #expect(throws: MutantError.self) { try plant(into: "one\ntwo\nthird\nfour\n") }
     #expect(error?.description.contains("p/x.patch: patch failed: Sources/Protocols/Raft/A.swift:2") == true)
   }
 
   @Test(
-    "An invalid patch is rejected with what was found",
+    "An invalid patch is rejected with an error that quotes the problem",
     arguments: [
       ("", "no 'id'"), ("id: x\n", "no 'sentence'"), ("id: x\nid: x\n" + diff, "p/x.patch:2: found 'id: x'"),
       ("id: z\nsentence: A.\nsource: b\nkind: safety\n" + diff, "the id 'z'"),
       ("id: x\nsentence: A.\nsource: b\nkind: danger\n" + diff, "the kind 'danger'"),
       ("id: x\nsentence:\n" + diff, "sentence"), ("author: me\n", "'author: me'"),
-      (header, "no change of a source"),
-      (header + "--- a/README.md\n+++ b/README.md\n", "no change of a source"),
+      (header, "no change to a source file"),
+      (header + "--- a/README.md\n+++ b/README.md\n", "no change to a source file"),
     ])
-  func refused(text: String, found: String) {
+  func rejected(text: String, found: String) {
     let error = #expect(throws: MutantError.self) { try Mutant(text, path: "p/x.patch") }
     #expect(error?.description.contains(found) == true, "\(error!)")
   }

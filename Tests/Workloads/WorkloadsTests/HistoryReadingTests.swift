@@ -113,7 +113,7 @@ struct HistoryReadingTests {
     #expect(try Self.verdict(overlapping.joined(separator: "\n"), .kv) == true)
   }
 
-  @Test("In Jepsen histories the order of lines counts, not their times", arguments: [("1", false), ("2", true)])
+  @Test("Jepsen histories are ordered by line, not by timestamp", arguments: [("1", false), ("2", true)])
   func jepsenTimes(_ read: String, _ isRight: Bool) throws {
     let lines = [
       "{:process 0, :type :invoke, :f :write, :value 1", "{:process 0, :type :ok, :f :write, :value 1",
@@ -200,7 +200,7 @@ struct HistoryReadingTests {
   }
 
   @Test("A failed add can be repeated; a byte order mark and nested objects are accepted")
-  func oddities() throws {
+  func edgeCases() throws {
     let text = """
       \u{FEFF}{"type":"invoke","process":1,"op":"add","value":1,"extra":{"a":[{}]}}
       {"type":"fail","process":1,"op":"add","value":1,"error":{"code":{"x":null}}}
@@ -223,7 +223,7 @@ struct HistoryReadingTests {
   }
 
   @Test(
-    "A stale read is found in each form that other tools write",
+    "A stale read is found in every supported third-party format",
     arguments: [
       "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.core - Worker 3 starting\n0 :ok :write 1\n:nemesis :info :start nil\n0 :ok :read X",
       #"[{"type":"invoke","f":"write","value":1,"process":0,"time":9,"index":0},{"type":"ok","f":"write","process":0,"time":2,"index":1},"#
@@ -253,23 +253,23 @@ struct HistoryReadingTests {
       case .violated(let explanation) = Linearizability(Linearizability.Model.register).check(
         try Self.read(text, .register))
     else {
-      Issue.record("a read of what nobody wrote is legal")
+      Issue.record("a read of an unwritten value was accepted")
       return
     }
-    #expect(explanation.culprit.text == "process 1: read and got 2 (line 5, answered on line 6, :index 3 and 4)")
+    #expect(explanation.culprit.text == "process 1: read and got 2 (line 5, completed on line 6, :index 3 and 4)")
     #expect(explanation.culprit.line == 5)
     #expect(explanation.sentence == "process 1 read 2, but 2 was never written; the only possible value was 1")
   }
 
   static let hostile: [(String, Bool, String)] = [
-    ("", false, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
-    ("{", false, "h:1:1: this map does not end; expected '}'"),
+    ("", false, "h:1:1: the file has no events; expected a history in EDN or JSON, or Jepsen's log"),
+    ("{", false, "h:1:1: this map is unterminated; expected '}'"),
     ("[1]", false, "h:1:2: found '1'; expected an event such as {:type :invoke, :f :read, …}"),
     ("{\"process\":1}", false, "h:1:1: this event has no 'type'; it is required"),
     ("{\"type\":\"done\",\"process\":1}", false, "h:1:9: found the type done; expected invoke, ok, fail or info"),
     (
       "{\"type\":\"ok\",\"operation\":1,\"op\":\"get\",\"key\":1}", false,
-      "h:1:1: operation 1 ends and has not begun; expected its invocation first"
+      "h:1:1: operation 1 completes without being invoked; expected its invocation first"
     ),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"add\",\"value\":1}", false,
@@ -277,33 +277,33 @@ struct HistoryReadingTests {
     ),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"get\"}", false,
-      "h:1:1: this operation names no key; expected a pair of key and value"
+      "h:1:1: this operation has no key; expected a key-value pair"
     ),
-    ("{\"time_ns\":-1}", false, "h:1:12: time_ns: found -1; expected a whole number from 0"),
+    ("{\"time_ns\":-1}", false, "h:1:12: time_ns: found -1; expected a nonnegative integer"),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"get\",\"key\":1}\n{\"type\":\"invoke\",\"process\":1,\"op\":\"get\",\"key\":1}",
-      false, "h:2:1: process 1 invokes while it is open; expected its outcome first"
+      false, "h:2:1: process 1 already has a pending invocation; expected its outcome first"
     ),
     ("{\"a\":\"\u{1}\"}", false, "h:1:7: found the byte 0x1 within a string; expected '\"'"),
     (
       "{\"a\":" + String(repeating: "[", count: 99), false,
-      "h:1:38: found more than 32 brackets in one another; expected fewer"
+      "h:1:38: found more than 32 nested brackets; expected fewer"
     ),
     (
       lines([("invoke", "put", "1"), ("ok", "put", "null"), ("invoke", "append", "2")]), false,
-      "h:1:1: found the value 1 of k, to which operations append; expected texts alone or lists alone"
+      "h:1:1: found the value 1 of k, to which operations append; expected only strings or only lists"
     ),
     (
       "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :read :value 9}", true,
-      "h:2:1: process 0 ends with the operation 'read'; expected 'write', with which it began"
+      "h:2:1: process 0 ends with the operation 'read'; expected 'write' to match its invocation"
     ),
     (
       "{:process 0 :type :invoke :f :read :value [1 nil]}\n{:process 0 :type :ok :f :read :value [2 9]}", true,
-      "h:2:1: process 0 ends with the key 2; expected 1, with which it began"
+      "h:2:1: process 0 ends with the key 2; expected 1 to match its invocation"
     ),
-    ("{:type :invoke", true, "h:1:1: this map does not end; expected '}'"),
-    ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this list does not end; expected ']'"),
-    ("42", true, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
+    ("{:type :invoke", true, "h:1:1: this map is unterminated; expected '}'"),
+    ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this list is unterminated; expected ']'"),
+    ("42", true, "h:1:1: the file has no events; expected a history in EDN or JSON, or Jepsen's log"),
     (
       "{:type :invoke :process 0}", true,
       "h:1:1: found no operation in 'f'; expected one of read, write for the model register"
@@ -311,12 +311,12 @@ struct HistoryReadingTests {
     ("{:type}", true, "h:1:7: found '}' after 'type'; expected its value"),
     (
       "{:process 0 :type :invoke :f :read :time 1.5}", true,
-      "h:1:42: time: found 1.5; expected a whole number from 0"
+      "h:1:42: time: found 1.5; expected a nonnegative integer"
     ),
   ]
 
   @Test("An invalid history is rejected with its position and a precise message", arguments: hostile)
-  func refused(_ text: String, _ edn: Bool, _ message: String) {
+  func rejection(_ text: String, _ edn: Bool, _ message: String) {
     do {
       _ = try Self.read(text, edn ? .register : .kv)
       Issue.record("'\(text)' was read")

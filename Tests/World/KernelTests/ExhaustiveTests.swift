@@ -1,5 +1,6 @@
 import FaultlineKernel
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Exhaustive test of the event queue")
@@ -10,7 +11,7 @@ struct ExhaustiveTests {
     case rearmFirst, rearmLast
     case pop, popNow
 
-    /// Within one lowest bucket, across one level and across several.
+    /// Delays chosen to stay within a lowest-level bucket, or to cross one or several levels.
     static let soon: Int64 = 1
     static let far: Int64 = 70_000
   }
@@ -64,7 +65,7 @@ struct ExhaustiveTests {
     }
   }
 
-  @Test("The queue agrees with the model for every sequence of up to six operations")
+  @Test("The queue agrees with the model for every sequence of up to six operations", .slow)
   func everything() {
     var checked = 0
     var failures: [[Operation]] = []

@@ -2,12 +2,13 @@ import FaultlineExperiments
 import FaultlineReports
 import Foundation
 
-/// A run's spans or metrics, as lines of OTLP/JSON. The lines are sent as they are, so that no value can change on its way.
+/// A run's spans or metrics as lines of OTLP/JSON. Lines are sent without re-encoding, so values are preserved
+/// exactly.
 package struct OTLPFile {
   package enum Signal: String, CaseIterable, Sendable {
     case traces, metrics
 
-    /// What is counted.
+    /// The noun for one exported item in user-facing messages: "span" or "data point".
     package var item: String { self == .traces ? "span" : "data point" }
     var file: String { self == .traces ? OTLPTrace.name : OTLPMetrics.name }
     package var opening: [UInt8] {
@@ -15,7 +16,7 @@ package struct OTLPFile {
     }
   }
 
-  /// The body of one request.
+  /// The body of one OTLP export request, and the number of spans or data points in it.
   package struct Batch {
     package var bytes: [UInt8]
     package var items: Int
@@ -24,17 +25,20 @@ package struct OTLPFile {
   private static let closing = Array("]}".utf8)
 
   package let signal: Signal
-  /// The resource of each line, with its number of spans or data points.
+  /// For each line of the file, the JSON bytes of its OTLP resource and the number of spans or data points in that
+  /// resource.
   private var lines: [(bytes: ArraySlice<UInt8>, items: Int)] = []
-  /// The latest time in the file, in nanoseconds since 1970.
+  /// The latest timestamp in the file, in nanoseconds since the Unix epoch.
   package private(set) var end: Int64 = 0
   package var items: Int { lines.reduce(0) { $0 + $1.items } }
 
-  /// - Throws: if the file is missing, or if a line is not as a run writes it.
-  package init(_ signal: Signal, of folder: String) throws {
+  /// Loads the traces file or the metrics file from a run directory.
+  ///
+  /// - Throws: if the file is missing or a line is malformed.
+  package init(_ signal: Signal, of directory: String) throws {
     struct Object: Decodable {}
     self.signal = signal
-    let (path, bytes) = try RunFolder.file(signal.file, of: folder)
+    let (path, bytes) = try StoredRun.file(signal.file, of: directory)
     for (number, line) in bytes.split(separator: UInt8(ascii: "\n")).enumerated() {
       let times = Self.times(in: line)
       guard line.starts(with: signal.opening), line.suffix(2).elementsEqual(Self.closing),
@@ -42,7 +46,7 @@ package struct OTLPFile {
         times.allSatisfy({ (1...1 << 62).contains($0.value) })
       else {
         throw ObservabilityError.badInput(
-          "\(path):\(number + 1): the line is damaged; expected OTLP/JSON as a run writes it")
+          "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
       }
       end = times.reduce(end) { max($0, $1.value) }
       lines.append(
@@ -50,11 +54,11 @@ package struct OTLPFile {
     }
   }
 
-  /// Joins whole lines to batches.
+  /// Groups whole lines into batches and calls `send` for each.
   ///
   /// - Parameters:
-  ///   - size: the maximum number of items in a batch; at least that of a line.
-  ///   - shift: nanoseconds that are added to every time.
+  ///   - size: the maximum number of items per batch. A single line that exceeds it is not split.
+  ///   - shift: the offset in nanoseconds to add to every timestamp.
   package func forEachBatch(size: Int, shift: Int64, _ send: (Batch) throws -> Void) rethrows {
     var rest = lines[...]
     while !rest.isEmpty {
@@ -75,7 +79,7 @@ package struct OTLPFile {
     }
   }
 
-  /// The value is 0 if it is no number.
+  /// Returns the byte range and value of each timestamp in a line. A non-numeric timestamp yields 0.
   private static func times(in line: ArraySlice<UInt8>) -> [(range: Range<Int>, value: Int64)] {
     ends(of: #"UnixNano":""#, in: line).map { start in
       let digits = line[start...].prefix { $0 != UInt8(ascii: "\"") }
@@ -83,10 +87,12 @@ package struct OTLPFile {
     }
   }
 
-  /// The positions after each occurrence of the end of a key. No text contains one, since its quotation marks are escaped.
+  /// Returns the offset after each occurrence of `key`. String values cannot match, because their quotation marks
+  /// are escaped.
   private static func ends(of key: String, in line: ArraySlice<UInt8>) -> [Int] {
     let key = Array(key.utf8)
-    let (first, second) = (key[0], key[1])
+    let first = key[0]
+    let second = key[1]
     return line.indices.dropLast().filter {
       line[$0] == first && line[$0 + 1] == second && line[$0...].starts(with: key)
     }

@@ -1,3 +1,4 @@
+import FaultlineCommandCore
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineReports
@@ -5,25 +6,27 @@ import FaultlineResults
 import FaultlineScenarios
 import FaultlineSystem
 
-/// Decides for `sweep`, `hunt` and `crashes` whether results belong to the programs that are on the host now.
+/// Tracks the inputs of the programs under test, so that `sweep`, `hunt` and `crashes` can detect stale results.
 ///
-/// A run is deterministic, so its result stays valid until something changes that the run has looked at.
+/// A run is deterministic, so its result stays valid until one of its inputs changes.
 final class SystemUnderTest {
-  /// The prefix of the fingerprint of a file that programs may not read. A hash of its content must not be stored.
+  /// The prefix that marks the fingerprint of a file that programs are not allowed to read. The content hash of
+  /// such a file must not be stored.
   private static let denied = "denied "
 
-  /// All inputs that are known so far.
+  /// The version of the system under test, defined by all the inputs discovered so far.
   private(set) var version = SystemVersion()
   private let directory: [String]
   private let outputs: OutputPaths
   private let imageDigests: Set<String>
-  /// By absolute path, the stamp that each file of `version` must keep.
+  /// The expected metadata stamp of each input file, keyed by absolute path. Used to detect modifications.
   private var stamps: [String: UInt64] = [:]
-  /// Paths that the programs themselves may modify. A change invalidates stored results, but does not end the command.
+  /// The paths that the programs under test may modify. A change to one of these files invalidates stored results.
+  /// Unlike a change to any other input file, it does not abort the running command.
   private var written: Set<String> = []
   private var fingerprints: [String: (stamp: UInt64, text: String)] = [:]
 
-  /// Returns nil if the scenario starts no process, and so depends on nothing but its text and Faultline.
+  /// Collects a scenario's inputs. Returns nil if it starts no processes and thus has no external inputs.
   ///
   /// - Parameters:
   ///   - points: the scenario at each point of its grid.
@@ -43,9 +46,9 @@ final class SystemUnderTest {
     try record(inputs.accesses)
   }
 
-  /// Checks the version of stored results. If they are valid, their inputs become part of `version`.
+  /// Checks whether the inputs of stored results are unchanged and, if so, merges them into `version`.
   ///
-  /// - Returns: what has changed since they were stored; nil if nothing has.
+  /// - Returns: a description of what changed, or nil if the results are valid.
   func resume(from stored: SystemVersion) -> String? {
     var current = SystemVersion()
     var currentStamps: [String: UInt64] = [:]
@@ -67,10 +70,10 @@ final class SystemUnderTest {
     return nil
   }
 
-  /// Adds what runs have used, and checks that no input has changed. Call it before storing their results.
+  /// Records the runs' file accesses and checks that no input changed. Must be called before storing their results.
   ///
-  /// - Returns: the inputs that are new in `version`.
-  /// - Throws: `CommandError` if the runs may have seen different versions.
+  /// - Returns: the inputs that this call added to `version`.
+  /// - Throws: `CommandError` if an input changed while the command was running.
   @discardableResult
   func record(_ accesses: [FileAccess]) throws -> SystemVersion {
     var new = SystemVersion()
@@ -107,7 +110,7 @@ final class SystemUnderTest {
     new.files[key(of: path)] = fingerprint(of: path, isDenied: isDenied)
   }
 
-  /// Whether the file has appeared since a run listed its directory. New files that no run uses do not end a command.
+  /// Returns true if the file was created after a run listed its parent directory.
   private func isNewEntry(_ path: String) -> Bool {
     guard let listing = version.listings[key(of: path.parentPath)], let name = path.pathParts.last,
       !listing.names.contains(name), !listing.outputs.contains(name), HostFile(path).exists
@@ -127,17 +130,18 @@ final class SystemUnderTest {
   private static func changed(_ input: String) -> CommandError {
     CommandError(
       .badInput,
-      "\(input.harmlessLine) has changed while the command was running; expected one version for all runs. Run the command again"
+      "\(input.sanitizedLine) changed while the command was running; all runs must use the same version. Run the command again"
     )
   }
 
   // MARK: Stored paths
 
-  /// Relative paths make a checkout in another place check its own files.
+  /// Returns the key under which a path is stored. Paths outside system directories are made relative to the
+  /// scenario, so that the keys stay valid when the project is moved.
   private func key(of path: String) -> String {
     let parts = path.pathParts
     let common = zip(parts, directory).prefix { $0 == $1 }.count
-    if common == 0, (CommandWords.software + ["/etc"]).contains(where: path.isWithin) { return path }
+    if common == 0, (CommandResolver.software + ["/etc"]).contains(where: path.isWithin) { return path }
     let relative = Array(repeating: "..", count: directory.count - common) + parts.dropFirst(common)
     return relative.isEmpty ? "." : relative.joined(separator: "/")
   }

@@ -7,15 +7,16 @@ import FaultlineLiveHost
 import Synchronization
 import X509
 
-/// The keys and the registry of the embedded server. A change is on disk before a caller learns of it.
+/// The signing keys and identity registry of the embedded SPIRE server. Changes are persisted before they become
+/// visible to callers.
 final class EmbeddedAuthority: Sendable {
-  /// What is stored, in one file of mode 0600.
+  /// The embedded SPIRE server's persistent state, stored in one file with mode 0600.
   fileprivate struct Stored: Codable, Equatable {
     struct Keys: Codable, Equatable { let certificate, key, jwtKey: Data }
 
     var registry: IdentityRegistry
     var schedule: RootSchedule
-    /// By the number of the root.
+    /// The certificate and private keys of each root CA, keyed by root number.
     var keys: [UInt32: Keys] = [:]
     var crlNumber: UInt64 = 0
   }
@@ -31,12 +32,13 @@ final class EmbeddedAuthority: Sendable {
     fileprivate(set) var now = UnixTime.current
     fileprivate var stored: Stored
     private var signers: [UInt32: Signer] = [:]
-    /// The SVIDs of the local workloads, which are never stored.
-    private var held: [RegistrationEntry: (identity: X509Identity, serial: UInt64, renewAt: UnixTime)] = [:]
+    /// The SVIDs of local workloads, cached in memory only.
+    private var cached: [RegistrationEntry: (identity: X509Identity, serial: UInt64, renewAt: UnixTime)] = [:]
     private var lists: [UInt32: (der: [UInt8], revoked: [IdentityRegistry.Issued], renewAt: UnixTime)] = [:]
 
     fileprivate init(_ settings: EmbeddedServer.Settings, _ stored: Stored) {
-      (self.settings, self.stored) = (settings, stored)
+      self.settings = settings
+      self.stored = stored
     }
 
     var registry: IdentityRegistry {
@@ -56,9 +58,10 @@ final class EmbeddedAuthority: Sendable {
         sequence: stored.schedule.sequence, refreshHint: max(1, min(300, settings.rootLifetime / 10)))
     }
 
-    /// Rolls the roots over as the schedule says.
+    /// Creates, activates and removes root CAs according to the rotation schedule.
     fileprivate mutating func advance() throws {
-      (now, stored.schedule.lifetime) = (.current, settings.rootLifetime)
+      now = .current
+      stored.schedule.lifetime = settings.rootLifetime
       stored.schedule.advance(to: now)
       for root in stored.schedule.roots where signers[root.number] == nil {
         let keys = try stored.keys[root.number] ?? newKeys(for: root)
@@ -72,7 +75,9 @@ final class EmbeddedAuthority: Sendable {
         signers[root.number] = Signer(authority: authority, jwtKey: try SigningKey(der: Array(keys.jwtKey)))
       }
       for number in stored.keys.keys where !roots.contains(number) {
-        (stored.keys[number], signers[number], lists[number]) = (nil, nil, nil)
+        stored.keys[number] = nil
+        signers[number] = nil
+        lists[number] = nil
       }
     }
 
@@ -85,7 +90,9 @@ final class EmbeddedAuthority: Sendable {
 
     // MARK: SVIDs
 
-    /// - Parameter lifetime: in seconds; 0 or less for the default.
+    /// Issues an X.509-SVID signed by the active root CA and records it in the registry.
+    ///
+    /// - Parameter lifetime: the TTL in seconds; 0 or less selects the default.
     mutating func issue(
       _ id: SPIFFEID, for key: Certificate.PublicKey, lifetime: Int32 = 0, dnsNames: [String] = [],
       serial: UInt64 = CertificateAuthority.newSerial()
@@ -96,16 +103,19 @@ final class EmbeddedAuthority: Sendable {
       return try active.authority.issue(id, for: key, serial: serial, validity: validity, dnsNames: dnsNames)
     }
 
-    /// The present SVID for an entry, which is renewed when it is due or revoked.
+    /// Returns the cached SVID for a registration entry. Issues a new SVID if the cached one is missing, revoked or
+    /// due for renewal.
     mutating func identity(for entry: RegistrationEntry) throws -> X509Identity {
-      if let held = held[entry], now < held.renewAt, registry.isGood(serial: held.serial, holder: entry.id) {
-        return held.identity
+      if let cached = cached[entry], now < cached.renewAt, registry.isGood(serial: cached.serial, holder: entry.id)
+      {
+        return cached.identity
       }
-      let (key, serial) = (SigningKey(), CertificateAuthority.newSerial())
+      let key = SigningKey()
+      let serial = CertificateAuthority.newSerial()
       let svid = try issue(
         entry.id, for: key.publicKey, lifetime: entry.x509Lifetime, dnsNames: entry.dnsNames, serial: serial)
-      held = held.filter { now < $0.value.renewAt }
-      held[entry] = (
+      cached = cached.filter { now < $0.value.renewAt }
+      cached[entry] = (
         X509Identity(svid, key: key.der), serial,
         .random(in: RenewalPolicy().window(for: svid.validity, receivedAt: now))
       )
@@ -116,7 +126,7 @@ final class EmbeddedAuthority: Sendable {
       token: String, expiry: UnixTime
     ) {
       guard !audience.isEmpty, !audience.contains("") else {
-        throw RegistryError(.invalidArgument, "expected an audience")
+        throw RegistryError(.invalidArgument, "expected an audience for the JWT-SVID")
       }
       let expiry = stored.schedule.validity(lasting: lifetime > 0 ? Int64(lifetime) : 300, at: now).notAfter
       let claims = JWTSVID(id: id, audience: audience, validity: Validity(from: now, through: expiry - 1))
@@ -128,7 +138,7 @@ final class EmbeddedAuthority: Sendable {
     private var statementValidity: Validity { Validity(from: now, through: now + 600) }
 
     private func authority(_ root: UInt32) throws -> CertificateAuthority {
-      guard let signer = signers[root] else { throw RegistryError(.notFound, "there is no root \(root)") }
+      guard let signer = signers[root] else { throw RegistryError(.notFound, "root CA \(root) not found") }
       return signer.authority
     }
 
@@ -154,41 +164,41 @@ final class EmbeddedAuthority: Sendable {
   }
 
   private static let file = "state.json"
-  private let folder: Folder
+  private let directory: Directory
   private let state: Mutex<State>
 
   init(_ settings: EmbeddedServer.Settings) throws {
-    folder = try Folder(creating: settings.data)
-    try folder.lockUntilExit()
+    directory = try Directory(creating: settings.data)
+    try directory.lockUntilExit()
     var stored = Stored(
       registry: IdentityRegistry(settings.trustDomain),
       schedule: RootSchedule(lifetime: settings.rootLifetime, backdate: 10, at: .current))
-    if let bytes = try folder.read(Self.file) {
-      // The decoder's error could quote a key.
+    if let bytes = try directory.read(Self.file) {
+      // Discard the decoder's error, which could contain key material.
       guard let found = try? JSONDecoder().decode(Stored.self, from: Data(bytes)),
         found.schedule.roots.contains(found.schedule.active)
       else {
-        throw StorageError(folder[Self.file], "it is damaged")
+        throw StorageError(directory[Self.file], "the file is corrupt")
       }
       stored = found
     }
     guard stored.registry.trustDomain == settings.trustDomain else {
       throw LiveError(
         .invalidArgument,
-        "\(settings.data): the folder is for the trust domain \(stored.registry.trustDomain), not \(settings.trustDomain)"
+        "\(settings.data): the directory is for the trust domain \(stored.registry.trustDomain), not \(settings.trustDomain)"
       )
     }
     state = Mutex(State(settings, stored))
     try transact { _ in }
   }
 
-  /// Reads or changes the state. If anything throws, nothing has changed.
+  /// Reads or updates the state atomically. If an error is thrown, the state is unchanged.
   func transact<Value: Sendable>(_ work: (inout State) throws -> Value) throws -> Value {
     try state.withLock { state in
       var next = state
       try next.advance()
       let value = try work(&next)
-      if next.stored != state.stored { try folder.replace(Self.file, with: next.stored.json) }
+      if next.stored != state.stored { try directory.replace(Self.file, with: next.stored.json) }
       if next.stored.schedule != state.stored.schedule {
         log("roots_changed", ["roots": next.roots, "signing": next.stored.schedule.active.number])
       }

@@ -3,50 +3,53 @@ import FaultlineProcesses
 import FaultlineScenarios
 
 extension MachineSystem: MachineAccess {
-  func attach(_ words: [String], to process: Int) -> (any AttachedCommand)? {
+  func attach(_ arguments: [String], to process: Int) -> (any AttachedCommand)? {
     let host = hosts[process]
     guard case .isolated = host.kind else { return nil }
-    let command = UserCommand(words)
-    host.isVisited = host.role == nil
+    let command = UserCommand(arguments)
+    host.isInspectionOnly = host.role == nil
     host.tasks.append(command)
     return command
   }
 
-  func dumpCrashes(of process: Int, into folder: String) {
+  func dumpCrashes(of process: Int, into directory: String) {
     let host = hosts[process]
-    host.crashFolder = folder
+    host.crashDump.directory = directory
     host.observer.inspectCrash = { [unowned host] in
-      do { host.crashStacks += try $0.dump(into: folder, host.image) } catch { host.crashStacks += "\(error)\n" }
+      do { host.crashDump.stacks += try $0.dump(into: directory, host.image) } catch {
+        host.crashDump.stacks += "\(error)\n"
+      }
     }
   }
 
-  func dump(_ process: Int, into folder: String) throws -> String {
+  func dump(_ process: Int, into directory: String) throws -> String {
     let host = hosts[process]
-    try host.disk?.folder.copy(to: "\(folder)/disk")
-    return try (host.virtual?.processes ?? []).reduce(host.crashStacks) {
-      $0 + (try $1.dump(into: folder, host.image))
+    try host.disk?.directory.copy(to: "\(directory)/disk")
+    return try (host.virtual?.processes ?? []).reduce(host.crashDump.stacks) {
+      $0 + (try $1.dump(into: directory, host.image))
     }
   }
 }
 
 private final class UserCommand: HostTask, AttachedCommand {
-  /// Empty for a shell.
-  private let words: [String]
+  /// The program and its arguments, or empty to start a shell.
+  private let arguments: [String]
   private var process: VirtualProcess?
-  private var (output, errors) = ([UInt8](), [UInt8]())
+  private var output = [UInt8]()
+  private var errors = [UInt8]()
   private(set) var end: (code: Int32, reason: String?)?
 
-  init(_ words: [String]) { self.words = words }
+  init(_ arguments: [String]) { self.arguments = arguments }
 
   var deadline: Instant { process == nil ? .zero : .never }
   var waitsForInput: Bool { process?.waitsForInput ?? false }
 
   func advance(on host: MachineHost) -> Bool {
-    let words = words.isEmpty ? [host.image?.program("/bin/bash", searching: "") ?? "/bin/sh"] : words
+    let arguments = arguments.isEmpty ? [host.image?.program("/bin/bash", searching: "") ?? "/bin/sh"] : arguments
     do {
       process =
         try process
-        ?? host.program.launch(.list(words), number: .max, hasInput: true, mergesOutput: false, on: host)
+        ?? host.program.launch(.list(arguments), number: .max, hasInput: true, mergesOutput: false, on: host)
         as? VirtualProcess
     } catch {
       end = (127, "\(error)")
@@ -65,7 +68,7 @@ private final class UserCommand: HostTask, AttachedCommand {
 
   func end(on host: MachineHost) {
     process = nil
-    end = (137, "\(host.name) has gone down")
+    end = (137, "\(host.name) went down")
   }
 
   func takeOutput() -> (output: [UInt8], errors: [UInt8]) {

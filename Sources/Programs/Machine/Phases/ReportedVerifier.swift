@@ -2,20 +2,25 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// The verifier for clients that choose their own operations. It cannot send probes, so the clients keep running until everything
-/// that they use has succeeded again.
+/// Verifies recovery when clients choose their own operations. Probes cannot be sent through such clients, so the
+/// verifier keeps them running until an operation has succeeded again for every server, key and operation kind that
+/// they use.
 final class ReportedVerifier: ServiceVerifier {
-  /// After this many other successes, the clients are taken to have stopped using a server or a key.
+  /// The threshold for deciding that the clients no longer use a server or key: this many operations must have
+  /// succeeded on other servers or keys in the meantime.
   private static let successesUntilUnused = 100
-  /// A client can retry thousands of times in a second. After the first operations, it runs in bursts with growing pauses.
+  /// The number of operations allowed in the settle phase before clients are throttled. Throttling is needed
+  /// because clients can retry thousands of times per second. Throttled clients run in bursts, with increasing
+  /// pauses in between.
   private static let unthrottledOperations = 300
   private static let operationsInBurst = 30
 
   private let hosts: [MachineHost]
   private let clients: ArraySlice<MachineHost>
-  /// nil before the first call.
+  /// The servers, keys and operation kinds not yet known to have recovered, or nil before the first call to
+  /// `settle`.
   private var unproven: [ServiceLedger.Subject]?
-  /// The operations that were in flight when settling began, and still are.
+  /// The operations that have been in flight since the settle phase began.
   private var inFlight: [RequestID] = []
   private var nextPause = 0
 
@@ -36,12 +41,13 @@ final class ReportedVerifier: ServiceVerifier {
     let candidates = inFlight.isEmpty ? unproven : nil
     let subjects = (candidates ?? ledger.unproven(since: context.healedAt)).filter { isAwaited($0, context) }
     unproven = subjects
-    // A client without timeouts waits forever on a connection that a power loss has ended. No server can fix that.
+    // A client without timeouts waits forever on a connection left half-open by a power loss. That is not the
+    // server's fault.
     inFlight.removeAll { ledger.open[$0].map { hasHalfOpenConnection($0.client) } ?? true }
     let isRunning = clients.contains { ($0.role as? ReportingClient)?.isRunning ?? true }
     if isRunning, !subjects.isEmpty || !inFlight.isEmpty {
-      guard context.patience.isOver(at: now) else {
-        throttle(by: context.patience.backoff(at: now))
+      guard context.schedule.isOver(at: now) else {
+        throttle(by: context.schedule.backoff(at: now))
         return false
       }
       ledger.report.failures += subjects.compactMap { failure(of: $0, context) } + hungOperation(context)
@@ -55,15 +61,17 @@ final class ReportedVerifier: ServiceVerifier {
 
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool { true }
 
+  func probeServers() {}
+
   private func isAwaited(_ subject: ServiceLedger.Subject, _ context: SettleContext) -> Bool {
-    if case .server(let name) = subject, let node = hosts.firstIndex(where: { $0.name == name }),
+    if let name = subject.server, let node = hosts.firstIndex(where: { $0.name == name }),
       !context.nodes.contains(node)
     {
       return false
     }
-    let standing = ledger[subject]
-    let lastUse = max(standing.success?.successesBefore ?? 0, standing.failure?.successesBefore ?? 0)
-    return !standing.isServing(since: context.healedAt) && ledger.successes - lastUse < Self.successesUntilUnused
+    let status = ledger[subject]
+    let lastUse = max(status.success?.successesBefore ?? 0, status.failure?.successesBefore ?? 0)
+    return !status.isServing(since: context.healedAt) && ledger.successes - lastUse < Self.successesUntilUnused
   }
 
   private func throttle(by pause: Nanoseconds) {
@@ -76,28 +84,29 @@ final class ReportedVerifier: ServiceVerifier {
     !WaitAnalysis(hosts).halfOpenConnections(of: hosts[client]).isEmpty
   }
 
-  /// nil if the clients gave up long before the limit. The run then lacks evidence, but shows no violation.
+  /// Returns the failure to report for a `subject` that did not recover. Returns nil if the clients stopped sending
+  /// requests for it long before the deadline, because it may then have recovered unnoticed.
   private func failure(of subject: ServiceLedger.Subject, _ context: SettleContext) -> SettleReport.Failure? {
-    let patience = context.patience
-    guard let last = ledger[subject].failure, last.invokedAt - patience.start >= patience.limit / 2 else {
+    let schedule = context.schedule
+    guard let last = ledger[subject].failure, last.invokedAt - schedule.start >= schedule.limit / 2 else {
       return nil
     }
     let detail =
-      "no \(subject.words) succeeded in \(patience.limitText) without a fault; "
+      "no \(subject.phrase) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(last.outcome?.error ?? "none")"
     var failure = SettleReport.Failure(
       .serviceRecovers, hosts[0].secrets.sanitized(detail), hasWorked: ledger[subject].hasWorked)
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)
     let hasDialed = ledger.lastDials[last.client].map { $0 >= context.healedAt } ?? false
-    if !isConnected, !hasDialed { failure.excuse = "the client \(client.name) never reconnected" }
+    if !isConnected, !hasDialed { failure.alternativeCause = "the client \(client.name) never reconnected" }
     return failure
   }
 
   private func hungOperation(_ context: SettleContext) -> [SettleReport.Failure] {
     let open = ledger.open.sorted { ($0.value.invokedAt, $0.key.rawValue) < ($1.value.invokedAt, $1.key.rawValue) }
     let hung = open.map(\.value).filter {
-      $0.invokedAt - context.patience.start < context.patience.limit / 2 && !hasHalfOpenConnection($0.client)
+      $0.invokedAt - context.schedule.start < context.schedule.limit / 2 && !hasHalfOpenConnection($0.client)
     }
     return hung.prefix(1).map { attempt in
       let detail =

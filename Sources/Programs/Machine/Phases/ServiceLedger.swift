@@ -3,12 +3,13 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// Records which servers, keys and kinds of operations serve clients. All hosts of a run share the object.
+/// Tracks client successes and failures per server, key and operation kind. All hosts of a run share one instance.
 final class ServiceLedger {
-  /// Operations that can fail independently of the others.
+  /// A class of operations that can fail independently of other classes.
   struct Kind: Hashable {
     let function: Function
-    /// A system that rejects all writes still commits read-only transactions.
+    /// Whether the operation is a transaction that includes a write. Such transactions are tracked separately,
+    /// because a system that rejects all writes can still commit read-only transactions.
     let isWritingTransaction: Bool
 
     init(_ operation: Operation) {
@@ -17,7 +18,7 @@ final class ServiceLedger {
         operation.name == "txn" && operation.value?.elements.contains { $0.elements.first != "r" } == true
     }
 
-    var words: String { isWritingTransaction ? "transaction with a write" : "`\(function.name)`" }
+    var phrase: String { isWritingTransaction ? "transaction with a write" : "`\(function.name)`" }
   }
 
   enum Subject: Hashable {
@@ -25,14 +26,23 @@ final class ServiceLedger {
     case server(String)
     case kind(Kind)
     case key(Value, Kind)
+    case kindOnServer(Kind, String)
 
-    /// Follows "no": `operation on n2`.
-    var words: String {
+    var server: String? {
+      switch self {
+      case .server(let name), .kindOnServer(_, let name): name
+      case .cluster, .kind, .key: nil
+      }
+    }
+
+    /// A description for failure messages, such as `operation on n2`. Messages prefix it with "no".
+    var phrase: String {
       switch self {
       case .cluster: "operation"
       case .server(let name): "operation on \(name)"
-      case .kind(let kind): kind.words
-      case .key(let key, let kind): "\(kind.words) of the key \(key)"
+      case .kind(let kind): kind.phrase
+      case .kindOnServer(let kind, let name): "\(kind.phrase) on \(name)"
+      case .key(let key, let kind): "\(kind.phrase) of the key \(key)"
       }
     }
   }
@@ -42,12 +52,14 @@ final class ServiceLedger {
     let client: Int
     let invokedAt: Instant
     var outcome: Outcome?
-    /// The ledger's number of successes when it ended.
+    /// The total number of successful operations that had been recorded when this attempt completed.
     var successesBefore = 0
+
+    var server: String? { outcome?.server ?? operation.server }
   }
 
-  /// The most recently invoked success and failure of a subject.
-  struct Standing {
+  /// The most recently invoked successful operation and failed operation for one server, key or operation kind.
+  struct SubjectStatus {
     var success: Attempt?
     var failure: Attempt?
 
@@ -59,16 +71,20 @@ final class ServiceLedger {
   }
 
   private let workload: (any Workload)?
-  private var standings: [Subject: Standing] = [:]
-  /// In the order of their first use.
+  private var statuses: [Subject: SubjectStatus] = [:]
+  /// All tracked servers, keys and operation kinds, in order of first use.
   private var subjects: [Subject] = []
+  /// The (operation kind, server) pairs that must work again after the faults end. A kind is included only if
+  /// several servers accepted it during the same period. Other kinds may recover on a different server, because a
+  /// demoted primary may legitimately reject writes.
+  private var sharedKinds: Set<Subject> = []
   private(set) var open: [RequestID: Attempt] = [:]
   private(set) var successes = 0
   private(set) var completions = 0
-  /// Greater than the number of any generated operation so far.
+  /// An operation number greater than that of any operation generated so far.
   private(set) var nextNumber: UInt64 = 0
   private(set) var last: (request: RequestID, outcome: Outcome)?
-  /// By client, when it last opened a connection or sent a datagram.
+  /// The time at which each client last opened a connection or sent a datagram.
   var lastDials: [Int: Instant] = [:]
   var witness: LossWitness?
   var report = SettleReport()
@@ -76,26 +92,42 @@ final class ServiceLedger {
 
   init(_ workload: (any Workload)? = nil) { self.workload = workload }
 
-  subscript(subject: Subject) -> Standing { standings[subject] ?? Standing() }
+  subscript(subject: Subject) -> SubjectStatus { statuses[subject] ?? SubjectStatus() }
 
-  /// The subjects without a success since the heal and since their last failure. Clients do not use every key again, so a key
-  /// counts only if it has failed after the heal.
+  /// Returns the servers, keys and operation kinds that have not yet shown recovery. To show recovery, a subject
+  /// needs a successful operation after both `heal` and its own last failure.
+  ///
+  /// Clients do not revisit every key. A key is therefore included only if an operation on it failed after `heal`,
+  /// or if that kind of operation has not recovered on any key.
   func unproven(since heal: Instant) -> [Subject] {
     subjects.filter { subject in
-      if case .key = subject, self[subject].failure.map({ $0.invokedAt < heal }) ?? true { return false }
+      switch subject {
+      case .key(_, let kind):
+        let hasFailed = self[subject].failure.map { $0.invokedAt >= heal } ?? false
+        let isUntried = workload?.isGenerated == true && !self[.kind(kind)].isServing(since: heal)
+        guard hasFailed || isUntried && self[subject].hasWorked else { return false }
+      case .kindOnServer: guard sharedKinds.contains(subject) else { return false }
+      case .cluster, .server, .kind: break
+      }
       return !self[subject].isServing(since: heal)
     }
   }
 
   func isSuccess(_ outcome: Outcome, of operation: Operation) -> Bool {
     guard outcome.kind == .fail else { return outcome.kind == .ok }
-    // A client with its own history reports a failed comparison in this way.
-    guard let error = outcome.error else { return operation.function == .cas && workload?.isGenerated == false }
-    // Another client may hold the lock until the end.
-    return operation.function == .acquire && error.hasPrefix("conflict")
+    // A client that reports its own history represents a compare-and-set mismatch as a failure without an error.
+    guard outcome.error != nil else { return operation.function == .cas && workload?.isGenerated == false }
+    return Self.isLockTaken(operation, outcome)
   }
 
-  /// Whether a write had nothing to change, and so does not show that the system accepts writes.
+  /// Whether the server reported that another client holds the lock. Such a response proves that the server is up,
+  /// but not that the lock can be acquired.
+  static func isLockTaken(_ operation: Operation, _ outcome: Outcome) -> Bool {
+    operation.function == .acquire && outcome.kind == .fail && outcome.error?.hasPrefix("conflict") == true
+  }
+
+  /// Whether the operation is a write that had nothing to change. Such a write does not prove that the system
+  /// accepts writes.
   static func isNoOp(_ operation: Operation, _ outcome: Outcome) -> Bool {
     let isRefusedTransfer = operation.function == .transfer && outcome.value == .truth(false)
     return outcome.kind == .ok && (isRefusedTransfer || operation.function == .addAmount && operation.value == 0)
@@ -121,17 +153,31 @@ final class ServiceLedger {
     if hasSucceeded { successes += 1 }
     attempt.outcome = outcome
     attempt.successesBefore = successes
-    var affected = [Subject.cluster, .kind(Kind(operation))]
-    if let server = outcome.server ?? operation.server { affected.append(.server(server)) }
+    var affected = [Subject.cluster]
+    if !Self.isLockTaken(operation, outcome) { affected.append(.kind(Kind(operation))) }
+    if let server = attempt.server {
+      affected += [.server(server), .kindOnServer(Kind(operation), server)]
+      if hasSucceeded { recordSharing(of: Kind(operation), by: server) }
+    }
     if let key = operation.key { affected.append(.key(key, Kind(operation))) }
-    let slot: WritableKeyPath<Standing, Attempt?> = hasSucceeded ? \.success : \.failure
+    let slot: WritableKeyPath<SubjectStatus, Attempt?> = hasSucceeded ? \.success : \.failure
     for subject in affected where attempt.invokedAt >= self[subject][keyPath: slot]?.invokedAt ?? .zero {
-      if standings[subject] == nil { subjects.append(subject) }
-      standings[subject, default: Standing()][keyPath: slot] = attempt
+      if statuses[subject] == nil { subjects.append(subject) }
+      statuses[subject, default: SubjectStatus()][keyPath: slot] = attempt
     }
   }
 
-  /// The operations of a crashed client never end.
+  /// Records in `sharedKinds` that `server` and another server both serve operations of this kind. This applies if
+  /// the previous success was on the other server, and such operations have succeeded and never failed on both.
+  private func recordSharing(of kind: Kind, by server: String) {
+    guard kind.function != .test, let previous = self[.kind(kind)].success?.server, previous != server else {
+      return
+    }
+    let both = [previous, server].map { Subject.kindOnServer(kind, $0) }
+    if both.allSatisfy({ self[$0].hasWorked && self[$0].failure == nil }) { sharedKinds.formUnion(both) }
+  }
+
+  /// Discards the pending operations of a crashed client, which will never complete.
   func dropOperations(of client: Int) {
     for (request, attempt) in open.sorted(by: { $0.key.rawValue < $1.key.rawValue }) where attempt.client == client
     {
@@ -139,40 +185,4 @@ final class ServiceLedger {
       last = (request, .unknown("the client crashed"))
     }
   }
-}
-
-/// Makes sure that a restart is followed by a read of old data. If clients overwrote every key first, a loss could not show.
-///
-/// The witness is the key with the last acknowledged write, which is the most likely one to be lost. Until it has been read after
-/// the restart, clients read it instead of overwriting it.
-struct LossWitness {
-  private var lastWritten: Value?
-  private var lastWrittenBeforeCrash: Value?
-  private var unread: (key: Value, since: Instant)?
-
-  mutating func observeCrash() { lastWrittenBeforeCrash = lastWritten }
-
-  mutating func observeServerStart(at now: Instant) {
-    let candidate = exchange(&lastWrittenBeforeCrash, with: nil) ?? lastWritten
-    unread = (unread?.key ?? candidate).map { ($0, now) }
-  }
-
-  mutating func observe(_ operation: Operation, invokedAt: Instant, _ outcome: Outcome) {
-    guard outcome.kind == .ok else { return }
-    if Self.overwrites(operation) {
-      lastWritten = operation.key
-    } else if let unread, operation.key == unread.key, invokedAt >= unread.since {
-      self.unread = nil
-    }
-  }
-
-  /// The read that takes the place of an operation; nil if the operation can be sent.
-  func replacement(for operation: Operation) -> Operation? {
-    guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
-    var read = Operation(.get, key: key)
-    read.server = operation.server
-    return read
-  }
-
-  private static func overwrites(_ operation: Operation) -> Bool { [.put, .delete].contains(operation.function) }
 }

@@ -4,21 +4,28 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// Finds out through the clients whether the system serves again. Each method is called until it returns true.
+/// Uses the clients to verify that the system serves requests again. Each method is polled until it returns true.
 protocol ServiceVerifier: AnyObject {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
+  /// Queues a probe for each server, so that subsequent calls to `verify` check that it still responds.
+  func probeServers()
 }
 
-/// The verifier for generated workloads. It probes each server, reads everything through each, and then probes the kinds of
-/// operations and the keys that have not succeeded since the heal. Writes come last, because they would hide a loss.
+/// The verifier for generated workloads. It probes each server, reads all data through each server, and then probes
+/// the operation kinds and keys that have not succeeded since the faults healed. Write probes could hide data loss,
+/// so they run after the final reads and are then read back.
 final class WorkloadVerifier: ServiceVerifier {
-  private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites }
+  private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites, done }
 
-  /// How many generated operations are searched for one with a certain function and key.
+  /// The maximum number of generated operations to examine when searching for an operation with a given function
+  /// and key.
   private static let searchLength: UInt64 = 20_000
-  /// The final reads of some workloads need a few operations to reach their full number.
-  private static let fewestOperations: UInt64 = 8
+  /// The minimum number of operations assumed when generating a workload's final reads. A minimum is needed because
+  /// some workloads produce their full set of final reads only after a few operations.
+  private static let minOperations: UInt64 = 8
+  /// The maximum number of recovery probes to spend on keys that have had no failures since the faults healed.
+  private static let maxUntriedKeys = 16
 
   private let scenario: Scenario
   private let plan: Scenario.WorkloadPlan
@@ -29,9 +36,10 @@ final class WorkloadVerifier: ServiceVerifier {
   private var queue: ProbeQueue
   private var stage = Stage.new
   private var reads: [Operation] = []
+  private var hasProbedWrites = false
   private var nextRead = RequestID.firstFinal
-  /// The time that replicas have to converge; nil before the first round of final reads has ended.
-  private var convergence: Patience?
+  /// The retry schedule for replica convergence, or nil until the first round of final reads completes.
+  private var convergence: RetrySchedule?
 
   init(
     _ scenario: Scenario, _ plan: Scenario.WorkloadPlan, _ generator: Generator, seed: UInt64, hosts: [MachineHost],
@@ -54,13 +62,22 @@ final class WorkloadVerifier: ServiceVerifier {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     if case .new = stage {
       routes.removeAll { $0.server.map { !context.nodes.contains($0) } ?? false }
-      reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.fewestOperations, ledger.nextNumber)) : []
-      for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
-      // A test is expensive, and fails if the nodes are not back. It runs in the verify phase, and only if none has passed.
-      if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
+      planReads()
+      probeServers()
       stage = .probingServers
     }
-    return queue.advance(&simulation, context.patience)
+    return queue.advance(&simulation, context.schedule)
+  }
+
+  func probeServers() {
+    // A test is expensive and fails until the nodes recover, so it runs in the verify phase, and only if none has
+    // passed.
+    if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
+  }
+
+  private func planReads() {
+    reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.minOperations, ledger.nextNumber)) : []
+    for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
   }
 
   private func serverProbe(on route: Route) -> ProbeQueue.Entry {
@@ -69,12 +86,13 @@ final class WorkloadVerifier: ServiceVerifier {
       guard workload.hasPlainReads, !reads.isEmpty else {
         return generate { $0.function == workload.probedFunctions[0] }
       }
-      // Another key for each attempt, so that a dead key does not look like a dead server.
+      // Use a different key for each attempt, so that an unavailable key does not look like an unavailable server.
       return (ledger.nextNumber, reads[attempt % reads.count])
     }
   }
 
-  /// The next unused operation of the workload that matches. Its values are as unique as those of all others.
+  /// Returns the next unused workload operation that satisfies `matches`. Operations are never reused, so that
+  /// written values stay unique.
   private func generate(where matches: (Operation) -> Bool) -> (number: UInt64, operation: Operation)? {
     for number in ledger.nextNumber..<(ledger.nextNumber + Self.searchLength) {
       let operation = generator.request(number: number, choices: choices)
@@ -87,9 +105,9 @@ final class WorkloadVerifier: ServiceVerifier {
 
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     let now = simulation.now
-    while queue.advance(&simulation, context.patience) {
+    while queue.advance(&simulation, context.schedule) {
       switch stage {
-      case .new: preconditionFailure("the system settles before it is verified")
+      case .new: preconditionFailure("the system must settle before it is verified")
       case .probingServers: stage = .waitingToRead(until: now + replicationPause)
       case .waitingToRead(let time):
         guard now >= time else { return false }
@@ -97,22 +115,29 @@ final class WorkloadVerifier: ServiceVerifier {
         queue.append(finalReads)
         stage = .reading
       case .reading:
-        let patience = convergence ?? context.patience.restarted(at: now)
-        convergence = patience
-        if !patience.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
-          stage = .waitingToRead(until: patience.nextAttempt(after: now))
+        let schedule = convergence ?? context.schedule.restarted(at: now)
+        convergence = schedule
+        if !schedule.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
+          stage = .waitingToRead(until: schedule.nextAttempt(after: now))
         } else {
-          queue.append(
-            ledger.unproven(since: context.healedAt).compactMap { probe(for: $0, since: context.healedAt) })
-          stage = .probingWrites
+          let probes = hasProbedWrites ? [] : remainingProbes(since: context.healedAt)
+          queue.append(probes)
+          stage = probes.isEmpty ? .done : .probingWrites
         }
-      case .probingWrites: return true
+      case .probingWrites:
+        hasProbedWrites = true
+        planReads()
+        // A write can also repair replicas that never converged, which a second round would then miss.
+        let hasFailed = !ledger.report.failures.isEmpty || convergence?.isOver(at: now) == true
+        stage = hasFailed ? .done : .waitingToRead(until: now + replicationPause)
+      case .done: return true
       }
     }
     return false
   }
 
-  /// Some checkers expect the first final reads to be complete, although earlier reads may be stale.
+  /// How long to wait for replication before the final reads start. The wait is needed because some checkers
+  /// tolerate stale reads during the workload, but require even the first final read to return all data.
   private var replicationPause: Nanoseconds {
     let isReplicated = scenario.cluster.nodes.count > 1
     return isReplicated && !reads.isEmpty && !(workload is Register)
@@ -122,7 +147,7 @@ final class WorkloadVerifier: ServiceVerifier {
   private var comparesReplicas: Bool { scenario.expectations.contains(.equalReplicas) }
 
   private var finalReads: [ProbeQueue.Entry] {
-    // The first server is read again at the end, which shows whether a late write has come between the reads.
+    // Read the first server again at the end, to detect a delayed write between the reads.
     (routes + routes.prefix(comparesReplicas ? 1 : 0)).flatMap { route in
       reads.map { read in
         let subject = read.key.map { ServiceLedger.Subject.key($0, .init(read)) } ?? .kind(.init(read))
@@ -138,22 +163,34 @@ final class WorkloadVerifier: ServiceVerifier {
     guard !reads.isEmpty, comparesReplicas || !(workload is Register) else { return true }
     let events = simulation.history()
     if comparesReplicas, routes.count > 1 {
-      guard case .held = workload.compareReplicas(in: events, from: ledger.report.lastRound) else { return false }
+      guard case .passed = workload.compareReplicas(in: events, from: ledger.report.lastRound) else { return false }
     }
     let history = try? History(events, processes: hosts.map(\.name), workload.vocabulary)
     return history.flatMap { workload.missingData(in: $0) } == nil
+  }
+
+  private func remainingProbes(since heal: Instant) -> [ProbeQueue.Entry] {
+    var untriedKeys = 0
+    return ledger.unproven(since: heal).compactMap { subject in
+      if case .key = subject, ledger[subject].failure.map({ $0.invokedAt < heal }) ?? true {
+        untriedKeys += 1
+        guard untriedKeys <= Self.maxUntriedKeys else { return nil }
+      }
+      return probe(for: subject, since: heal)
+    }
   }
 
   private func probe(for subject: ServiceLedger.Subject, since heal: Instant) -> ProbeQueue.Entry? {
     let matches: (Operation) -> Bool
     switch subject {
     case .cluster, .server: return nil
-    case .kind(let kind): matches = { ServiceLedger.Kind($0) == kind }
+    case .kind(let kind), .kindOnServer(let kind, _): matches = { ServiceLedger.Kind($0) == kind }
     case .key(let key, let kind): matches = { $0.key == key && ServiceLedger.Kind($0) == kind }
     }
-    // Any server will do, because a replica may reject writes. The one that last accepted them is asked first.
-    let last = ledger[subject].success.flatMap { $0.outcome?.server ?? $0.operation.server }
+    // A replica may reject writes, so try the server that last accepted them first.
+    let last = ledger[subject].success?.server
     var live = routes.filter { !queue.isDead($0) }
+    if let server = subject.server { live.removeAll { $0.server.map { hosts[$0].name } != server } }
     if let best = live.firstIndex(where: { $0.server.map { hosts[$0].name } == last }) { live.swapAt(0, best) }
     return ProbeQueue.Entry(subject: subject, routes: live) { [unowned self] _ in
       ledger[subject].isServing(since: heal) ? nil : generate(where: matches)

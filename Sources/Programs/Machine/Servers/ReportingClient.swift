@@ -7,8 +7,8 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// A client that is one program. It chooses its operations, and reports them as JSON lines with the fields of Jepsen's
-/// histories:
+/// A client backed by a program that chooses its own operations and reports them as JSON lines in Jepsen's history
+/// format:
 ///
 ///     {"type": "invoke", "f": "write", "key": "x", "value": 3, "server": "n1", "process": 0}
 ///     {"type": "ok", "process": 0}
@@ -22,33 +22,33 @@ final class ReportingClient: HostRole {
   ]
 
   private let settings: ClientSetup
-  /// `never` if the settle phase decides it.
+  /// The time at which the client stops, or `never` if the settle phase stops it.
   private let stopsAt: Instant
   private var isStopped = false
   private var process: (any HostedProcess)?
   private(set) var deadline: Instant
-  /// The operations without an outcome, by the client's own name for the thread that waits for each.
+  /// The pending operations, keyed by the thread identifier in the `process` field.
   private var open: [Value?: (request: RequestID, function: Function, since: Instant)] = [:]
 
   var program: ServerSettings.Program? { settings.program }
 
   var isRunning: Bool { !isStopped && process?.end == nil }
 
-  /// - Parameter stopsEarly: whether the workload ends before the planned duration.
+  /// Creates a client. `stopsEarly` is true if the workload ends before the planned duration.
   init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan, stopsEarly: Bool) {
     self.settings = settings
     stopsAt = stopsEarly ? workload.stop : .never
     deadline = workload.start
   }
 
-  /// Kills the program in the next step of its host.
+  /// Requests that the client program be killed during the host's next step.
   func stop() {
     isStopped = true
     deadline = .zero
   }
 
   func advance(on host: MachineHost) throws {
-    if !isStopped { try follow(on: host) }
+    if !isStopped { try poll(on: host) }
     guard isStopped || host.clock >= stopsAt else { return }
     deadline = .never
     // Killing the client during an operation would hide a server that never responds.
@@ -60,7 +60,7 @@ final class ReportingClient: HostRole {
     }
   }
 
-  private func follow(on host: MachineHost) throws {
+  private func poll(on host: MachineHost) throws {
     if deadline <= host.clock, host.clock < stopsAt {
       deadline = stopsAt
       process = try settings.client.command.map {
@@ -75,7 +75,7 @@ final class ReportingClient: HostRole {
       }
     }
     guard let end = process.end, end != .exited(0) else { return }
-    throw host.failure(after: end, of: process).ofClient
+    throw host.failure(after: end, of: process).attributedToClient
   }
 
   private func take(_ json: Value?, on host: MachineHost) throws(Unexpected) {
@@ -95,7 +95,7 @@ final class ReportingClient: HostRole {
       throw Unexpected(expected: "the type invoke, ok, fail or info")
     }
     guard let (request, function, _) = open.removeValue(forKey: thread) else {
-      throw Unexpected(expected: "a line of the type invoke before it")
+      throw Unexpected(expected: "a preceding line of type invoke")
     }
     let hasResult = kind == .ok && (function == .get || function == .listTransaction)
     guard !hasResult || json["value"] != nil else {
@@ -107,7 +107,8 @@ final class ReportingClient: HostRole {
     host.effects.append(.reply(request, host.secrets.masked(outcome)))
   }
 
-  /// A list to which nothing was appended is an absent key.
+  /// Converts an empty list to null, because a key with an empty list is equivalent to an absent key. Other values
+  /// are returned unchanged.
   private static func value(_ json: Value) -> Value { json == .list([]) ? .null : json }
 
   private static func operation(_ json: Value) throws(Unexpected) -> Operation {

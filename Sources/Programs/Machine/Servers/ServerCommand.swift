@@ -9,39 +9,40 @@ enum ServerCommand: Hashable, Sendable {
   /// A program and its arguments.
   case list([String])
 
-  /// The program and its arguments. A text that consists of plain words needs no shell.
-  var words: [String] {
+  /// The program and its arguments. A command line without shell syntax runs without a shell.
+  var arguments: [String] {
     switch self {
-    case .list(let words): return words
+    case .list(let arguments): return arguments
     case .text(let text):
-      let words = text.split(whereSeparator: \.isWhitespace).map(String.init)
+      let arguments = text.split(whereSeparator: \.isWhitespace).map(String.init)
       let isPlain = text.replacingPlaceholders { _ in "" }.allSatisfy {
         $0.isLetter || $0.isNumber || " \n-_./:,=@%+".contains($0)
       }
       let isProgram =
-        words.first.map { !$0.contains("=") && !["exec", "exit", "cd", ".", ":"].contains($0) } ?? false
-      return isPlain && isProgram && !text.dropLast().contains("\n") ? words : ["/bin/sh", "-c", text]
+        arguments.first.map { !$0.contains("=") && !["exec", "exit", "cd", ".", ":"].contains($0) } ?? false
+      return isPlain && isProgram && !text.dropLast().contains("\n") ? arguments : ["/bin/sh", "-c", text]
     }
   }
 
-  func mapTexts(_ change: (String) -> String) -> ServerCommand {
+  func mapStrings(_ change: (String) -> String) -> ServerCommand {
     switch self {
     case .text(let text): .text(change(text))
-    case .list(let words): .list(words.map(change))
+    case .list(let arguments): .list(arguments.map(change))
     }
   }
 
   /// The command on one line, for the log.
   var line: String {
-    let words = if case .text(let text) = self { [text] } else { words }
-    return words.flatMap { $0.split(whereSeparator: \.isNewline) }.joined(separator: " ")
+    let arguments = if case .text(let text) = self { [text] } else { arguments }
+    return arguments.flatMap { $0.split(whereSeparator: \.isNewline) }.joined(separator: " ")
   }
 }
 
 /// A placeholder for a list of nodes: `${peers|%name=http://%ip:2380|,}`.
 struct NodeList {
-  /// These select nodes besides the names of roles: all, those of the host's own role, and the same without the host.
-  static let words = ["nodes", "peers", "others"]
+  /// The node groups available in addition to role names: `nodes` (all nodes), `peers` (the nodes with the host's
+  /// role) and `others` (the peers excluding the host).
+  static let builtInGroups = ["nodes", "peers", "others"]
 
   let group: String
   let format: String
@@ -49,7 +50,8 @@ struct NodeList {
 }
 
 extension String {
-  /// Replaces each list for which `value` returns a text. Braces in its format must be balanced.
+  /// Replaces each placeholder for a list of nodes with the string that `value` returns, or leaves it unchanged if
+  /// `value` returns nil. Any braces inside the placeholder must be balanced.
   func replacingLists(_ value: (NodeList) -> String?) -> String {
     guard let start = firstRange(of: "${") else { return self }
     let rest = self[start.upperBound...]
@@ -70,8 +72,8 @@ extension String {
     return self[..<start.upperBound] + String(rest).replacingLists(value)
   }
 
-  /// Replaces each `${name}` for which `value` returns a text. Names consist of small letters, digits, `-` and `.`, so that
-  /// `${HOME}` and `${1}` are left to the shell.
+  /// Replaces each `${name}` for which `value` returns a string. Names consist of lowercase letters, digits, `-`
+  /// and `.`, so that `${HOME}` and `${1}` are left to the shell.
   func replacingPlaceholders(_ value: (String) -> String?) -> String {
     let parts = split(separator: "${", omittingEmptySubsequences: false)
     return parts.dropFirst().reduce(String(parts.first ?? "")) { text, part in
@@ -85,21 +87,21 @@ extension String {
   }
 }
 
-/// The placeholders that a text of a scenario may contain.
+/// The placeholders allowed in a scenario string.
 struct Placeholders: Sendable {
   let nodes: [String]
-  /// Those of an operation.
-  var more: [String] = []
+  /// Additional placeholder names, such as an operation's arguments.
+  var extraNames: [String] = []
 
   func check(_ text: String, _ field: Field) throws(ScenarioError) {
-    let plain = more + ["name", "ip", "number"]
+    let plain = extraNames + ["name", "ip", "number"]
     let known = plain + nodes.map { "\($0).ip" } + ["dollar"]
     var unknown: String?
     _ = text.replacingPlaceholders { name in
       if unknown == nil, !known.contains(name) { unknown = name }
       return nil
     }
-    let groups = NodeList.words + Hosts.roles(of: nodes)
+    let groups = NodeList.builtInGroups + Hosts.roles(of: nodes)
     var wrong: NodeList?
     _ = text.replacingLists { list in
       if !groups.contains(list.group) || !["%name", "%ip", "%number"].contains(where: list.format.contains) {
@@ -115,7 +117,7 @@ struct Placeholders: Sendable {
     guard let unknown else { return }
     throw field.error(
       "found the placeholder ${\(unknown)}; expected \(alternatives(Array(known.prefix(plain.count + 1))))"
-        + " (a variable of the shell is written without braces)" + suggestion(for: unknown, among: known))
+        + " (write shell variables without braces)" + suggestion(for: unknown, among: known))
   }
 
   var texts: Format<[String: String]> {
@@ -124,18 +126,18 @@ struct Placeholders: Sendable {
     }
   }
 
-  /// Files in the working folder, with their texts.
+  /// The scenario format for files to create in the working directory: a map from file name to content.
   var files: Format<[String: String]> {
     texts.checked { files, field throws(ScenarioError) in
       guard let name = files.keys.sorted().first(where: { $0.contains("/") || $0.allSatisfy { $0 == "." } }) else {
         return
       }
       throw (field.inner(name) ?? field).keyError(
-        "found a path; expected the name of a file, which `setup` can move")
+        "found a path; expected a file name (`setup` can move the file)")
     }
   }
 
-  /// A regular expression with placeholders.
+  /// The format of a regular expression that may contain placeholders.
   var pattern: Format<String> {
     Format.text.checked { text, field throws(ScenarioError) in
       try check(text, field)
@@ -147,13 +149,14 @@ struct Placeholders: Sendable {
   var commands: Format<[String: ServerCommand]> {
     Format(
       read: { field throws(ScenarioError) in
-        guard let entries = field.entries else { throw field.mismatch(expected: "a map of names and commands") }
+        guard let entries = field.entries else { throw field.mismatch(expected: "a map from names to commands") }
         var commands: [String: ServerCommand] = [:]
         for (name, value) in entries { commands[name] = try command.read(value) }
         return commands
       },
       write: {
-        Spelling.map($0.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), command.write($0.value)) })
+        CanonicalYAML.map(
+          $0.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), command.write($0.value)) })
       },
       schema: ["type": "object", "additionalProperties": command.schema])
   }
@@ -161,14 +164,18 @@ struct Placeholders: Sendable {
   var command: Format<ServerCommand> {
     Format(
       read: { field throws(ScenarioError) in
-        let expected = "a command line, or a list of a program and its arguments"
-        let words = try field.oneOrMore(expected).map { word throws(ScenarioError) in try word.text(expected) }
-        guard !words[0].allSatisfy(\.isWhitespace) else { throw field.mismatch(expected: expected) }
-        for word in words { try check(word, field) }
-        if case .list = field.value.content { return .list(words) } else { return .text(words[0]) }
+        let expected = "a command line, or a list containing a program and its arguments"
+        let arguments = try field.oneOrMore(expected).map { word throws(ScenarioError) in try word.text(expected) }
+        guard !arguments[0].allSatisfy(\.isWhitespace) else { throw field.mismatch(expected: expected) }
+        for word in arguments { try check(word, field) }
+        if case .list = field.value.content { return .list(arguments) } else { return .text(arguments[0]) }
       },
       write: {
-        if case .text(let text) = $0 { Spelling.quoted(text) } else { Spelling.list($0.words.map(Spelling.quoted)) }
+        if case .text(let text) = $0 {
+          CanonicalYAML.quoted(text)
+        } else {
+          CanonicalYAML.list($0.arguments.map(CanonicalYAML.quoted))
+        }
       },
       schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])
   }

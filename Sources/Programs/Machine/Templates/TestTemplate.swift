@@ -2,9 +2,10 @@ import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
 
-/// The commands in the folders of one name on all nodes, in the layout of the test templates of Antithesis.
+/// An Antithesis-style test template. It consists of the commands that all nodes provide in template directories
+/// with the same name.
 struct TestTemplate {
-  /// The beginning of a command's name.
+  /// The kind of a test command. The raw value is its file name prefix.
   enum Kind: String, CaseIterable {
     case first = "first_"
     case parallel = "parallel_driver_"
@@ -22,33 +23,35 @@ struct TestTemplate {
     let node: Int
     let path: String
 
-    /// With that of its template.
+    /// The command's name in the form `template/command`.
     var name: String { path.split(separator: "/").suffix(2).joined(separator: "/") }
   }
 
-  static let usualFolder = "/opt/antithesis/test/v1"
+  static let defaultDirectory = "/opt/antithesis/test/v1"
 
   let name: String
   let commands: [Command]
 }
 
 extension ServerSettings {
-  /// Those of which a run can use one, in the order of their names.
+  /// Returns the templates that a run can choose from, sorted by name.
   func templates() throws -> [TestTemplate] {
     guard template != "none" else { return [] }
-    let folder = templateFolder ?? TestTemplate.usualFolder
+    let directory = templateDirectory ?? TestTemplate.defaultDirectory
     var commands: [String: [TestTemplate.Command]] = [:]
-    for node in nodes.indices where templateFolder != nil || program(of: node).container.source != nil {
+    for node in nodes.indices where templateDirectory != nil || program(of: node).container.source != nil {
       let image = try machine(for: program(of: node))
-      for name in image.names(in: folder) where name == template ?? name {
-        for file in image.names(in: "\(folder)/\(name)") where !file.hasPrefix("helper_") {
-          guard let command = try Self.command(file, in: "\(folder)/\(name)", of: image, on: node) else { continue }
+      for name in image.names(in: directory) where name == template ?? name {
+        for file in image.names(in: "\(directory)/\(name)") where !file.hasPrefix("helper_") {
+          guard let command = try Self.command(file, in: "\(directory)/\(name)", of: image, on: node) else {
+            continue
+          }
           commands[name, default: []].append(command)
         }
       }
     }
-    guard !commands.isEmpty || template == nil && templateFolder == nil else {
-      throw ProcessError(description: "no node has a test command in \(folder)/\(template ?? "*")")
+    guard !commands.isEmpty || template == nil && templateDirectory == nil else {
+      throw ProcessError(description: "no node has a test command in \(directory)/\(template ?? "*")")
     }
     return try commands.sorted { $0.key < $1.key }.map { name, commands in
       guard commands.contains(where: { $0.kind.isDriver || $0.kind == .anytime }) else {
@@ -61,13 +64,14 @@ extension ServerSettings {
     }
   }
 
-  /// nil for a folder, and for a file of data.
-  private static func command(_ file: String, in folder: String, of image: MachineImage, on node: Int) throws
+  /// Returns the test command for a directory entry, or nil for a subdirectory or a data file.
+  private static func command(_ file: String, in directory: String, of image: MachineImage, on node: Int) throws
     -> TestTemplate.Command?
   {
-    let (path, kind) = ("\(folder)/\(file)", TestTemplate.Kind.allCases.first { file.hasPrefix($0.rawValue) })
-    guard let real = image.realPath(of: path), !CommandWords.exists(real + "/.") else { return nil }
-    switch (kind, CommandWords.isProgram(real)) {
+    let path = "\(directory)/\(file)"
+    let kind = TestTemplate.Kind.allCases.first { file.hasPrefix($0.rawValue) }
+    guard let real = image.hostPath(of: path), !CommandResolver.exists(real + "/.") else { return nil }
+    switch (kind, CommandResolver.isProgram(real)) {
     case (let kind?, true): return TestTemplate.Command(kind: kind, node: node, path: path)
     case (nil, false): return nil
     case (_?, false): throw ProcessError(description: "the test command \(path) is not executable")

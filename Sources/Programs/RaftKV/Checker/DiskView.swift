@@ -1,12 +1,12 @@
 import FaultlineNode
 import FaultlineRaft
 
-/// What a server's disk is certain to hold, derived from its writes and from the syncs that have completed.
+/// Tracks what is guaranteed to be on a server's disk, based on its writes and completed syncs.
 ///
-/// The certain part of the log is a prefix of what was written last. Entries that were truncated are no longer certain,
-/// and appended entries become certain when their sync completes.
+/// The durable part of the log is a prefix of the most recently written log. Truncated entries immediately stop
+/// being durable, and appended entries become durable when their sync completes.
 struct DiskView: Sendable {
-  /// What is certain at some time.
+  /// The durable disk content at one point in time.
   struct Content: Sendable {
     var state: HardState
     /// The number of log entries, including those that the snapshot covers.
@@ -21,7 +21,10 @@ struct DiskView: Sendable {
 
     init() {}
 
-    init(_ snapshot: Snapshot) { (index, term) = (snapshot.lastIndex, snapshot.lastTerm) }
+    init(_ snapshot: Snapshot) {
+      index = snapshot.lastIndex
+      term = snapshot.lastTerm
+    }
   }
 
   private struct Pending: Sendable {
@@ -30,12 +33,12 @@ struct DiskView: Sendable {
   }
 
   private(set) var durable = Content(state: HardState(), count: 0)
-  /// The state as written last, durable or not.
+  /// The most recently written hard state, which may not be durable yet.
   private(set) var written = HardState()
   private var writtenSnapshot = End()
   private var completed: WriteToken?
   private var lastIssued = WriteToken(0)
-  /// Syncs in flight, ascending by token.
+  /// The in-flight syncs, in ascending token order.
   private var pending = ContiguousArray<Pending>()
 
   mutating func replace(_ state: HardState) { written = state }
@@ -75,10 +78,11 @@ struct DiskView: Sendable {
 
   mutating func fail(_ token: WriteToken) { pending.removeAll { $0.token == token } }
 
-  /// What the disk is certain to hold when a message that waits for `token` is sent; nil if that write has failed,
-  /// because then the message is never sent.
+  /// Returns the disk content that will be durable when the write `token` completes, which is when messages that
+  /// depend on that write are sent. Returns nil if the write failed, because those messages are never sent.
   ///
-  /// - Parameter count: the number of entries in the log now, which a sync that is yet to be issued will cover.
+  /// - Parameter count: the current number of log entries. If the write has not been issued yet, it will cover all
+  ///   of them.
   func held(after token: WriteToken?, count: LogIndex) -> Content? {
     guard let token else { return durable }
     if let completed, token <= completed { return durable }
@@ -91,7 +95,7 @@ struct DiskView: Sendable {
     return completed.map { token <= $0 } ?? false
   }
 
-  /// Keeps only what is durable. Tokens start over after a restart.
+  /// Discards all non-durable state after a crash, and resets the write tokens.
   mutating func crash() {
     written = durable.state
     writtenSnapshot = durable.snapshot
@@ -100,7 +104,9 @@ struct DiskView: Sendable {
     pending.removeAll()
   }
 
-  /// - Parameter state: the newer copy of the state, which is durable only once the server has written both.
+  /// Resets the view to the content that was recovered from disk after a restart.
+  ///
+  /// - Parameter state: the newer copy of the hard state, which is durable only after both copies are written.
   mutating func recover(_ content: Content, written state: HardState) {
     durable = content
     written = state

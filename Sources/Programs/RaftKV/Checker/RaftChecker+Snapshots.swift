@@ -10,7 +10,8 @@ extension RaftChecker {
     snapshots.taken += 1
     snapshots.bytes += UInt64(snapshot.content.count)
     snapshots.bytesSaved += KVSnapshot.bytesSaved(in: snapshot)
-    let (index, log) = (snapshot.lastIndex, views[step.process].log)
+    let index = snapshot.lastIndex
+    let log = views[step.process].log
     // A snapshot from another server covers more than this server has committed, and need not match its log.
     let isOwn = index <= views[step.process].serverStatus.commit
     let fits = log.count >= index && log.term(at: index) == snapshot.lastTerm
@@ -23,7 +24,7 @@ extension RaftChecker {
         that entry.
         """)
     }
-    if index > known || (isOwn && !fits) || (fits && !log.comes(to: committed.hash(at: index), at: index)) {
+    if index > known || (isOwn && !fits) || (fits && !log.contains(hash: committed.hash(at: index), at: index)) {
       record(
         RaftInvariant.stateMachineSafety, step,
         """
@@ -33,24 +34,25 @@ extension RaftChecker {
     }
   }
 
-  /// Records the parts of snapshots that a leader has sent.
+  /// Records the snapshot chunks that a leader sent.
   mutating func noteSnapshots(_ effects: borrowing Effects<RaftKV>, _ step: Step) {
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .send(.raft(.installSnapshot(let request), _), let peer, _, _) = effect,
         peer.host.index < views[step.process].followers.count
       else { return }
-      views[step.process].followers[peer.host.index].tell(snapshotUpTo: request.name.lastIndex)
+      views[step.process].followers[peer.host.index].recordSent(snapshotUpTo: request.name.lastIndex)
     }
   }
 
-  /// Marks the entries of the server's log that a durable snapshot covers as durable.
+  /// Records that the server's log entries are durable up to the end of `snapshot`, because the snapshot itself is
+  /// durable.
   mutating func cover(_ snapshot: DiskView.End, _ step: Step) {
     let log = views[step.process].log
     guard log.count >= snapshot.index, log.term(at: snapshot.index) == snapshot.term else { return }
     views[step.process].disk.adopt(snapshot.index)
   }
 
-  /// Checks that a snapshot covers the entries that the server discards: those up to and including `position`.
+  /// Checks that a durable snapshot covers the discarded log entries, up to and including `position`.
   mutating func discard(before position: LogIndex, _ step: Step) {
     let snapshot = views[step.process].disk.durable.snapshot
     guard snapshot.index >= position else {
@@ -63,16 +65,16 @@ extension RaftChecker {
       return
     }
     let log = views[step.process].log
-    let goesOn = log.count >= snapshot.index && log.term(at: snapshot.index) == snapshot.term
-    guard !goesOn else { return }
+    let matchesSnapshot = log.count >= snapshot.index && log.term(at: snapshot.index) == snapshot.term
+    guard !matchesSnapshot else { return }
     // The log starts again after the snapshot.
     views[step.process].log = beginning(of: LogChain(), upTo: position, snapshot, step)
     views[step.process].disk.adopt(position)
     snapshots.installed += 1
   }
 
-  /// The first entries of a log that begins with a snapshot. They come from the log that the server had, if the
-  /// snapshot matches it, or otherwise from another log that has them.
+  /// Reconstructs the log prefix that a snapshot covers. Takes the entries from the server's previous log if that
+  /// log contains the snapshot's last entry, and otherwise from another log that contains it.
   func beginning(
     of log: LogChain, upTo last: LogIndex, _ snapshot: DiskView.End, _ step: Step
   ) -> LogChain {
@@ -86,7 +88,7 @@ extension RaftChecker {
     let source = others.first {
       has($0)
         && (committed.count < snapshot.index
-          || $0.comes(to: committed.hash(at: snapshot.index), at: snapshot.index))
+          || $0.contains(hash: committed.hash(at: snapshot.index), at: snapshot.index))
     }
     return source.map { $0.prefix(upTo: last) } ?? LogChain()
   }
@@ -94,10 +96,11 @@ extension RaftChecker {
 
 /// Totals for the snapshots of all servers.
 package struct SnapshotCounts: Sendable {
-  /// The number of snapshots that were stored, both a server's own and those received from a leader.
+  /// The number of stored snapshots, whether created locally or received from a leader.
   package internal(set) var taken: UInt64 = 0
   package internal(set) var installed: UInt64 = 0
-  /// The size of the snapshots as stored, and how much compression has saved, both in bytes.
+  /// The total size of the stored snapshots, in bytes.
   package internal(set) var bytes: UInt64 = 0
+  /// The number of bytes saved by compressing the snapshots.
   package internal(set) var bytesSaved: UInt64 = 0
 }

@@ -16,15 +16,14 @@ public struct RaftChecker: Checker {
   public typealias Watched = RaftKV
 
   let servers: Int
-  /// The group's first configuration, and all configurations that were seen in a log.
+  /// The group's initial configuration.
   let initial: Configuration
   var configurations = ContiguousArray<SeenConfiguration>()
   var views: ContiguousArray<ServerView>
   var leaderships = Leaderships()
   var seen = SeenEntries()
   var committed = CommittedLog()
-  /// The log that was committed before the group lost a part of it and committed other entries instead; one for each
-  /// such loss.
+  /// Earlier versions of the committed log. A version is saved each time the group loses committed entries.
   var formerLogs: [(until: Instant, log: LogChain)] = []
   public private(set) var violations: [Violation] = []
   @inlinable
@@ -39,13 +38,16 @@ public struct RaftChecker: Checker {
 
   /// The number of membership changes that were committed.
   package internal(set) var membershipChanges: UInt64 = 0
-  /// The number of leadership transfers: elections of a server that its leader had asked to take over.
+  /// The number of completed leadership transfers. A transfer completes when a server wins an election that the
+  /// previous leader asked it to start.
   package internal(set) var leadershipTransfers: UInt64 = 0
   var applied: AppliedSpread
 
+  /// Creates a checker for one Raft group.
+  ///
   /// - Parameters:
   ///   - servers: the number of servers, which are the processes `0..<servers`. Other processes are not checked.
-  ///   - voters: the first voters of the group; nil for all servers.
+  ///   - voters: the group's initial voters, or nil for all servers.
   public init(servers: Int, voters: [NodeID]? = nil) {
     self.servers = servers
     initial = Configuration(voters: voters ?? (0..<UInt32(servers)).map { NodeID($0) })
@@ -61,24 +63,25 @@ public struct RaftChecker: Checker {
     let serverStatus = program.serverStatus
     var step = Step(process: process, at: now)
     if views[process].former != nil { views[process].former = nil }
-    let isForeign = checkUnderstanding(of: input, effects, program, step)
-    if !isForeign { follow(input, serverStatus, &step) }
+    let isUnsupported = checkUnsupportedVersion(of: input, effects, program, step)
+    if !isUnsupported { trackFollowers(input, serverStatus, &step) }
     switch input {
     case .started(let recovered): begin(recovered, program, step)
     case .writeCompleted(let token): complete(token, step)
     case .writeFailed(let token): views[process].disk.fail(token)
-    case .message(.raft(.appendEntries(let request), _), _) where !isForeign:
+    case .message(.raft(.appendEntries(let request), _), _) where !isUnsupported:
       // The server has accepted the request if it is a follower in the term of the request.
       if request.term == serverStatus.term, serverStatus.role == .follower {
         views[process].heardAt = now
         views[process].heardIn = request.term
       }
-    case .message(.raft(.timeoutNow(let request), _), _) where !isForeign:
+    case .message(.raft(.timeoutNow(let request), _), _) where !isUnsupported:
       checkSuccession(request, serverStatus, step)
     case .message(.request(let request), let client): noteRead(request, from: client, step)
     default: break
     }
-    let found = effects.items.isEmpty ? Findings() : survey(effects, serverStatus, program.wireVersion, step)
+    let found =
+      effects.items.isEmpty ? DeferredChecks() : inspectEffects(effects, serverStatus, program.wireVersion, step)
     if found.wroteLog || !(serverStatus == views[process].serverStatus) { compare(serverStatus, program, step) }
     if found.sentSnapshot { noteSnapshots(effects, step) }
     // This comes after `compare`, so that entries that were committed in this step count.
@@ -87,9 +90,9 @@ public struct RaftChecker: Checker {
       if case .message(.raft(.requestVote(let request), _), _) = input { step.request = request }
       checkPromises(effects, program, step)
     }
-    if found.answered { checkAnswer(step) }
+    if found.answered { checkClientResponse(step) }
     if found.responded { checkReads(effects, step) }
-    if !isForeign { checkReply(to: input, effects, program, step) }
+    if !isUnsupported { checkReply(to: input, effects, program, step) }
   }
 
   public mutating func observeCrash(process: Int, at now: Instant) {
@@ -98,13 +101,13 @@ public struct RaftChecker: Checker {
     applied.forget(process)
   }
 
-  public mutating func observeForgetting(process: Int) {
+  public mutating func observeDataLoss(process: Int) {
     guard process < servers else { return }
-    views[process].hasForgotten = true
+    views[process].hasLostData = true
   }
 
   mutating func record(_ invariant: StaticText, _ step: Step, _ detail: @autoclosure () -> String) {
-    guard violations.count < Violation.most else { return }
+    guard violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: invariant, at: step.at, process: step.process, detail: detail()))
   }
 
@@ -112,7 +115,8 @@ public struct RaftChecker: Checker {
   struct Step {
     let process: Int
     let at: Instant
-    /// The follower whose rejection the leader has received in this step.
+    /// The follower that sent the rejection that the leader is handling in this step, or nil if there is no
+    /// rejection.
     var rejectedBy: Int?
     /// The vote or pre-vote request that the server has received in this step.
     var request: RequestVote?
@@ -131,41 +135,45 @@ struct ServerView: Sendable {
   var log = LogChain()
   var disk = DiskView()
   var votes = VoteLedger()
-  /// Whether its disk has lost data that was reported as durable. The next start shows what is left.
-  var hasForgotten = false
-  /// What the server must have before it may vote again, if its disk has lost data.
-  var debt: Debt?
-  /// If there is a debt, the log that was durable before the loss. Other servers may count on it until they learn of
-  /// the loss.
+  /// Whether the server's disk lost data that was reported as durable. The checker learns which data survived when
+  /// the server next starts.
+  var hasLostData = false
+  /// The data that the server must recover after a disk loss before it may vote again.
+  var requiredRepair: RequiredRepair?
+  /// The log that was durable before the server's disk lost data, kept until the server has recovered. Other
+  /// servers may rely on this log until they learn of the loss.
   var lost = LogChain()
-  /// When the server last accepted a request of a leader in this incarnation, and in which term.
+  /// When the server last accepted a leader's request in this incarnation.
   var heardAt: Instant?
   var heardIn: Term?
-  /// The term in which the server campaigns because its leader has asked it to take over.
+  /// The term for which the server is campaigning as the target of a leadership transfer; nil if it is not a
+  /// target.
   var succeedsIn: Term?
-  /// What the server, if it is a leader, has exchanged with each server; otherwise empty.
-  var followers: ContiguousArray<Correspondence> = []
+  /// The replication state of each follower. Empty unless the server is the leader.
+  var followers: ContiguousArray<FollowerView> = []
   var reads: ContiguousArray<OpenRead> = []
-  /// Whether a difference between the log in memory and the written one was reported. It is reported once in each
-  /// incarnation.
+  /// Whether the checker already reported that the server's in-memory log differs from the log it wrote to disk.
+  /// This violation is reported only once per incarnation.
   var storedLogIsWrong = false
-  /// The configuration that applied before this step, if the step has changed it.
+  /// The server's previous configuration if this step changed it; otherwise nil.
   var former: Configuration?
 
-  enum Debt: Sendable {
-    /// A log that has `hash` at `index`. It was durable on this server, and was committed when the loss was found.
+  enum RequiredRepair: Sendable {
+    /// The server must recover its log up to the given index, where the log must have the given hash. These entries
+    /// had been durable on the server, and were already committed when the data loss was detected.
     case entries(LogIndex, hash: UInt64)
-    /// The server does not know what it has acknowledged, and can never find out.
+    /// The server lost so much data that it cannot know which entries it acknowledged, so it can never be
+    /// considered repaired.
     case everything
   }
 
-  /// Whether a log that has `hash` at `index` is certain to be on the server's disk, or was before the disk was
-  /// damaged.
+  /// Returns whether the server durably stored the log prefix that ends at `index` and has the given hash. A prefix
+  /// that was later lost to disk damage also counts.
   func holds(_ hash: UInt64, at index: LogIndex) -> Bool {
-    disk.durable.count >= index && log.comes(to: hash, at: index) || lost.comes(to: hash, at: index)
+    disk.durable.count >= index && log.contains(hash: hash, at: index) || lost.contains(hash: hash, at: index)
   }
 
-  /// Keeps only what is certain to be on the disk.
+  /// Discards all state that is not durable.
   mutating func crash() {
     serverStatus = RaftKV.ServerStatus()
     log.truncate(keeping: disk.durable.count)

@@ -3,14 +3,14 @@ import FaultlineRaft
 
 /// Measures elections: how long each took, how many terms it needed, and whether its first vote was split.
 ///
-/// An election begins when the leader is lost or when a server campaigns against it. It ends with the first leader that
-/// counts according to `RaftSettings.ElectionMeasure`.
+/// An election begins when the leader is lost or when a server campaigns against it. It ends when a new leader
+/// meets the criterion set by `RaftSettings.ElectionMeasure`.
 package struct ElectionMeter: Sendable {
   package struct Election: Hashable, Sendable {
     package let duration: Nanoseconds
-    /// The number of terms in which a server campaigned, that of the new leader included.
+    /// The number of terms in which a server campaigned, including the winning term.
     package let terms: UInt64
-    /// Whether two or more servers campaigned in the first of these terms, and none of them won.
+    /// Whether two or more servers campaigned in the election's first term, and none of them won that term.
     package let isSplit: Bool
 
     package init(duration: Nanoseconds, terms: UInt64, isSplit: Bool) {
@@ -20,53 +20,55 @@ package struct ElectionMeter: Sendable {
     }
   }
 
-  /// A newly elected leader that does not count yet, because it must first be heard or prove stable.
-  private struct Claim: Sendable {
+  /// A newly elected leader whose election is not considered complete until the leader has reached all servers or
+  /// has proved stable.
+  private struct PendingLeader: Sendable {
     let process: Int
     let term: Term
     let at: Instant
-    /// The figures of the election at the moment when this leader won it.
+    /// The number of terms that the election had taken when this leader won.
     let terms: UInt64
     let isSplit: Bool
     /// The servers that have not heard from this leader yet.
-    var deaf: Set<Int>
+    var unreached: Set<Int>
   }
 
   package let rule: RaftSettings.ElectionMeasure
-  /// A leader is stable once it has led for longer than this.
-  private let steadiness: Nanoseconds
+  /// How long a leader must lead to count as stable.
+  private let stabilityThreshold: Nanoseconds
   package private(set) var elections: [Election] = []
-  /// Since when there is no leader, or a candidate challenges it; nil while there is an unchallenged leader.
+  /// When the leader was lost or first challenged, or nil while there is an unchallenged leader.
   private var lostAt: Instant? = .zero
   private var candidateSince: Instant?
   private var terms: UInt64 = 0
-  /// The first term of this election in which a server campaigned, and the latest term in which one did.
+  /// The first term in which a server campaigned during the current election; nil if none has campaigned yet.
   private var firstTerm: Term?
   private var lastTerm: Term = 0
-  /// The server that campaigned first, and whether another one campaigned in the same term.
+  /// The first server that campaigned in the current election.
   private var firstCandidate: Int?
   private var firstIsContested = false
   private var firstIsWon = false
-  private var claim: Claim?
+  private var claim: PendingLeader?
   /// The server that was elected last, if it still leads.
   private var leader: Int?
 
   package init(_ rule: RaftSettings.ElectionMeasure, heartbeat: Nanoseconds) {
     self.rule = rule
-    let (span, isEndless) = heartbeat.count.multipliedReportingOverflow(by: Int64(rule.heartbeats))
-    steadiness = Nanoseconds(isEndless ? .max : span)
+    let (span, overflows) = heartbeat.count.multipliedReportingOverflow(by: Int64(rule.heartbeats))
+    stabilityThreshold = Nanoseconds(overflows ? .max : span)
   }
 
-  /// Whether `hear` must be called for messages from leaders.
-  package var listens: Bool { claim != nil && rule.until == .heard }
+  /// Whether the meter is waiting for servers to hear from a newly elected leader. While this is true, the caller
+  /// must report each message from a leader with `recordContact`.
+  package var awaitsContact: Bool { claim != nil && rule.until == .heard }
 
-  /// - Parameter asks: whether the server only asks for pre-votes.
-  package mutating func stand(_ process: Int, for term: Term, asks: Bool, at now: Instant) {
+  /// Records that a server campaigns for `term`. `isPreVote` is true if it only requests pre-votes.
+  package mutating func recordCandidacy(_ process: Int, for term: Term, isPreVote: Bool, at now: Instant) {
     // A leader that has led for this long counts, so this candidacy begins another election.
     if let claim, isStable(claim, at: now) { close(claim, at: claim.at) }
     if candidateSince == nil { candidateSince = now }
     if lostAt == nil { lostAt = now }
-    guard !asks else { return }
+    guard !isPreVote else { return }
     if firstTerm == nil {
       firstTerm = term
       firstCandidate = process
@@ -78,13 +80,15 @@ package struct ElectionMeter: Sendable {
     }
   }
 
+  /// Records that `process` won the election for `term`.
+  ///
   /// - Parameter others: the other members that are up.
   package mutating func win(_ term: Term, by process: Int, others: Set<Int>, at now: Instant) {
     leader = process
     if firstTerm == nil || term == firstTerm { firstIsWon = true }
-    let claim = Claim(
+    let claim = PendingLeader(
       process: process, term: term, at: now, terms: max(terms, 1), isSplit: firstIsContested && !firstIsWon,
-      deaf: others)
+      unreached: others)
     switch rule.until {
     case .elected: close(claim, at: now)
     case .heard where others.isEmpty: close(claim, at: now)
@@ -92,15 +96,16 @@ package struct ElectionMeter: Sendable {
     }
   }
 
-  /// A server accepts a message from the leader of `term`.
-  package mutating func hear(_ term: Term, by process: Int, at now: Instant) {
+  /// Records that a server accepted a message from the leader of `term`.
+  package mutating func recordContact(_ term: Term, by process: Int, at now: Instant) {
     guard var claim, claim.term == term else { return }
-    claim.deaf.remove(process)
+    claim.unreached.remove(process)
     self.claim = claim
-    if claim.deaf.isEmpty { close(claim, at: now) }
+    if claim.unreached.isEmpty { close(claim, at: now) }
   }
 
-  /// A leader crashes or steps down. This may also be an earlier leader that learns late of its successor.
+  /// Records that a leader crashed or stepped down. This may be a stale leader that only now learned of its
+  /// successor.
   package mutating func lose(_ process: Int, at now: Instant) {
     if let claim, claim.process == process {
       if isStable(claim, at: now) { close(claim, at: claim.at) }
@@ -111,12 +116,12 @@ package struct ElectionMeter: Sendable {
     if lostAt == nil { lostAt = now }
   }
 
-  /// A server crashes, so that the new leader need not reach it any more.
+  /// Records that a server crashed, so the new leader no longer has to reach it.
   package mutating func lose(listener process: Int, at now: Instant) {
-    if let claim, claim.deaf.contains(process) { hear(claim.term, by: process, at: now) }
+    if let claim, claim.unreached.contains(process) { recordContact(claim.term, by: process, at: now) }
   }
 
-  /// No server is a candidate any more.
+  /// Discards the candidacies recorded so far. Called when no server is a candidate anymore.
   package mutating func forgetCandidacies() {
     // These candidacies led to the leader that does not count yet, so they remain part of its election.
     guard claim == nil else { return }
@@ -124,29 +129,31 @@ package struct ElectionMeter: Sendable {
     candidateSince = nil
   }
 
-  /// The serving leader has heard from a majority, so all candidacies against it have failed and are dropped.
-  package mutating func forgetVainCandidacies() {
+  /// Forgets the candidacies that failed to unseat the current leader, so that they do not count toward the next
+  /// election. Called when the leader has just heard from a majority.
+  package mutating func discardFailedCandidacies() {
     guard claim == nil, leader != nil else { return }
     begin(lostAt: nil)
   }
 
-  /// The elections that are decided at `now`. This includes the election of the current leader if it has become stable.
+  /// Returns the elections that have finished by `now`. This includes the election of the current leader if that
+  /// leader has become stable.
   package func elections(at now: Instant) -> [Election] {
     guard let claim, isStable(claim, at: now) else { return elections }
     return elections + [election(of: claim, at: claim.at)].compactMap { $0 }
   }
 
-  private func isStable(_ claim: Claim, at now: Instant) -> Bool {
-    rule.until == .stable && now - claim.at > steadiness
+  private func isStable(_ claim: PendingLeader, at now: Instant) -> Bool {
+    rule.until == .stable && now - claim.at > stabilityThreshold
   }
 
-  private mutating func close(_ claim: Claim, at end: Instant) {
+  private mutating func close(_ claim: PendingLeader, at end: Instant) {
     if let election = election(of: claim, at: end) { elections.append(election) }
     self.claim = nil
     begin(lostAt: nil)
   }
 
-  private func election(of claim: Claim, at end: Instant) -> Election? {
+  private func election(of claim: PendingLeader, at end: Instant) -> Election? {
     guard let since = rule.from == .loss ? lostAt : candidateSince else { return nil }
     return Election(duration: end - since, terms: claim.terms, isSplit: claim.isSplit)
   }

@@ -4,13 +4,15 @@ import FaultlineRaft
 import FaultlineWorld
 
 extension RaftSettings {
+  /// Returns the scenario keys of the `raft` section.
+  ///
   /// - Parameter nodes: the names of the nodes, which some keys accept as values.
   package static func keys(_ nodes: [String]) -> Section<RaftSettings> {
     Section("The settings of the program `raft-kv`.", RaftSettings()) {
       rules(ofVariant: false)
       Key(
         "candidate_timeout", \.rules.timing.candidate, .candidacy,
-        "The election timeout of a candidate. It is drawn at random from this range."
+        "The range from which a candidate's election timeout is chosen at random."
       ).otherwise("as `election_timeout`")
       Key(
         "backoff", \.rules.backsOff, .flag,
@@ -20,52 +22,60 @@ extension RaftSettings {
         "Whether leaders replicate log entries. With `false`, they only send heartbeats, for experiments with elections."
       )
       Key(
-        "randomise", \.randomises, .flag,
-        "Whether each seed chooses random limits, and random timeouts near the given ones. Some seeds also switch off rules such as `pre_vote`."
-      ).page("search.md")
-      Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.drawsSnapshots }
-        .page("raft.md#snapshots")
+        "randomize", \.randomizes, .flag,
+        "Whether to randomize the Raft settings for each seed. Size limits are chosen at random, timeouts "
+          + "vary around the configured values, and some seeds disable extensions such as `pre_vote`."
+      ).page("reference/search.md")
+      Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.randomizesSnapshots }
+        .page("reference/raft.md#snapshots")
       Key(
-        "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: nobody could decide anything"),
+        "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: a group needs a voter"),
         "The initial voters of the group. The other nodes wait until a membership change adds them."
-      ).otherwise("all").page("raft.md#membership")
-      Key("begin", \.begin, .begin(nodes), "What the servers have stored when the run begins.")
+      ).otherwise("all").page("reference/raft.md#membership")
+      Key("initial_state", \.begin, .begin(nodes), "The servers' stored state at the start of the run.")
         .written { $0.begin != Begin() }.otherwise("nothing").listing(Begin.keys(nodes))
       Key(
         "sessions", \.sessions, .integer(1...1_000_000),
         "The maximum number of open client sessions. If there are more, the least recently used one is closed.")
     } check: { raft, fields throws(ScenarioError) in
       try raft.rules.timing.check(fields)
-      if let begin = fields.optional("begin"), let leader = begin.inner("leader") {
-        try raft.begin.refuseHopeless(leader, raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) })
+      if let begin = fields.optional("initial_state"), let leader = begin.inner("leader") {
+        try raft.begin.validateLeader(leader, raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) })
       }
-      raft.drawsSnapshots = raft.randomises && fields.optional("snapshots") == nil
-      guard raft.randomises, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
+      raft.randomizesSnapshots = raft.randomizes && fields.optional("snapshots") == nil
+      guard raft.randomizes, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
       throw ScenarioError(
-        at: limit.keyPlace,
-        "\(limit.name) is drawn for each seed where 'randomise' is true; expected one of the two")
+        at: limit.keyLocation,
+        "\(limit.name) conflicts with 'randomize', which chooses it for each seed; remove one of the two keys")
     }
   }
 
-  /// The settings that a variant may change when a node is restarted. All others belong to the whole group.
-  package static let variantKeys = Section("The settings of one variant.", RaftSettings()) {
+  /// The settings that a variant may change when a node is restarted. All other settings must be the same for the
+  /// whole Raft group.
+  package static let variantKeys = Section(
+    "Alternative Raft settings that a node can be restarted with.", RaftSettings()
+  ) {
     rules(ofVariant: true)
   } check: { raft, fields throws(ScenarioError) in
     try raft.rules.timing.check(fields)
   }
 
-  /// - Parameter ofVariant: a variant always says `leader_stickiness`, because that of the base would hold otherwise.
+  /// Returns the scenario keys that the `raft` section and its variants have in common.
+  ///
+  /// - Parameter ofVariant: whether the keys are for a variant. A variant always writes `leader_stickiness`,
+  ///   because it would otherwise inherit the base value.
   @KeyList<RaftSettings>
   private static func rules(ofVariant isVariant: Bool) -> [Key<RaftSettings>] {
     Key(
       "election_timeout", \.rules.timing.election, .range,
-      "The election timeout. It is drawn at random from this range for each leader, candidacy and granted vote.")
+      "The range from which the election timeout is chosen at random. A server chooses a new timeout "
+        + "whenever it follows a new leader, campaigns or grants a vote.")
     Key(
       "heartbeat", \.rules.timing.heartbeat, .positiveDuration,
       "The heartbeat interval of the leader. It must be shorter than the election timeout.")
     Key(
       "pre_vote", \.rules.preVote, .flag,
-      "Whether a server asks the others if it could win before it starts an election.")
+      "Whether a server runs a pre-vote to check that it could win before it starts an election.")
     Key(
       "check_quorum", \.rules.checksQuorum, .flag,
       "Whether a leader steps down if it has not heard from a majority for the minimum election timeout.")
@@ -75,12 +85,12 @@ extension RaftSettings {
     ).otherwise("as `check_quorum`").written { isVariant || $0.rules.leaderStickiness != $0.rules.checkQuorum }
     Key(
       "clock_error", \.rules.clockError, .clockError,
-      "The maximum rate error of clocks, fast or slow, with which leader leases are still safe.")
-    limits.map { $0.written { !$0.randomises } }
+      "The maximum clock drift, fast or slow, that leader leases tolerate.")
+    limits.map { $0.written { !$0.randomizes } }
     wireVersion
   }
 
-  /// The limits, which each seed chooses at random if `randomise` is true.
+  /// The scenario keys for size limits. With `randomize`, each seed chooses these limits at random.
   @KeyList<RaftSettings>
   private static var limits: [Key<RaftSettings>] {
     Key(
@@ -88,13 +98,13 @@ extension RaftSettings {
       "The maximum number of entries in one AppendEntries message.")
     Key(
       "batch_size", \.rules.limits.bytesPerMessage, .limit,
-      "The maximum size of the commands in one AppendEntries message. A single command can be larger.")
+      "The maximum size of the commands in one AppendEntries message. A larger command is sent on its own.")
     Key(
       "in_flight", \.rules.limits.entriesInFlight, .integer(1...1_000_000),
-      "The maximum number of entries that are sent to a follower before it has acknowledged them.")
+      "The maximum number of unacknowledged entries per follower.")
     Key(
       "in_flight_size", \.rules.limits.bytesInFlight, .limit,
-      "The maximum size of the entries that are sent to a follower before it has acknowledged them.")
+      "The maximum size of the unacknowledged entries per follower.")
     Key(
       "queue", \.rules.limits.entriesUncommitted, .integer(1...1_000_000),
       "The maximum number of uncommitted entries in the leader's log. Further requests are rejected as `overloaded`."
@@ -105,7 +115,7 @@ extension RaftSettings {
     )
     Key(
       "reads", \.rules.limits.reads, .integer(1...1_000_000),
-      "The maximum number of reads that wait on a server. Further ones are rejected as `overloaded`.")
+      "The maximum number of pending reads per server. Further reads are rejected as `overloaded`.")
     Key(
       "segment", \.rules.limits.segment, .integer(1...65_536),
       "The number of entries in each segment of the log.")
@@ -114,17 +124,17 @@ extension RaftSettings {
   static let wireVersion = Key(
     "wire_version", \RaftSettings.wireVersion, .version,
     "The highest wire version that a server uses for messages to other servers."
-  ).page("raft.md#wire-versions")
+  ).page("reference/raft.md#wire-versions")
 
   /// The settings that can be given for a single node.
   package static let nodeKeys = Section(
-    "The settings that differ for this node's server.", RaftSettings()
+    "Raft settings that override the cluster's settings on this node.", RaftSettings()
   ) {
     wireVersion
   }
 
   private static let snapshotKeys = Section(
-    "Whether servers replace old log entries by snapshots: `off`, `on`, or a map of settings.",
+    "Whether servers replace old log entries with snapshots: `off`, `on`, or a map of settings.",
     RaftSettings()
   ) {
     Key(
@@ -132,22 +142,22 @@ extension RaftSettings {
       "The number of applied entries after which a server takes a snapshot.")
     Key(
       "size", \.snapshots!.bytes, .limit,
-      "The size of applied commands after which a server takes a snapshot, even if `entries` is not reached.")
+      "The total size of applied commands that triggers a snapshot, even if `entries` is not reached.")
     Key(
       "keep", \.rules.limits.trailing, .integer(0...1_000_000_000),
       "The number of entries that stay in the log after a snapshot, for followers that are slightly behind.")
     Key(
-      "piece", \.rules.limits.snapshotPiece, .limit,
+      "chunk_size", \.rules.limits.snapshotChunkBytes, .limit,
       "The maximum number of snapshot bytes in one InstallSnapshot message.")
     Key(
       "in_flight", \.rules.limits.snapshotBytesInFlight, .limit,
-      "The maximum size of snapshot data that is sent to a follower before it has acknowledged it.")
+      "The maximum size of unacknowledged snapshot data per follower.")
     Key(
       "compression", \.snapshots!.level, .integer(0...9),
-      "The compression level of zlib, from 1 (fastest) to 9 (smallest), or 0 for no compression.")
+      "The zlib compression level for snapshots, from 1 (fastest) to 9 (smallest), or 0 for no compression.")
     Key(
       "build_time", \.snapshots!.buildTime, .duration,
-      "The processor time for building a snapshot, during which the server goes on serving. Live nodes take the time that they need."
+      "The simulated CPU time to build a snapshot, during which the server keeps serving requests. On live nodes, the actual build time applies."
     ).written { $0.snapshots!.buildTime > .zero }
   }
 
@@ -158,8 +168,8 @@ extension RaftSettings {
 }
 
 extension Rules {
-  /// Changing `checkQuorum` also changes `leaderStickiness`, unless the scenario sets that too. One without the other
-  /// is only useful for experiments.
+  /// The value of the `check_quorum` key. Setting it also sets `leaderStickiness`, unless the scenario sets that
+  /// explicitly. The two are coupled because enabling only one of them is useful only in experiments.
   fileprivate var checksQuorum: Bool {
     get { checkQuorum }
     set {
@@ -176,15 +186,15 @@ extension Format<Int> {
 }
 
 extension Format<Range<Nanoseconds>> {
-  /// The election timeout of a candidate, at most one day. Backoff may multiply it by a thousand, which must still be a
-  /// valid duration.
+  /// The format of a candidate's election timeout range. The timeout is limited to one day, so that it is still a
+  /// valid duration after backoff multiplies it by up to a thousand.
   fileprivate static var candidacy: Format {
     let longest = Nanoseconds.seconds(86_400)
     return Format(
       read: { field throws(ScenarioError) in
         let range = try Format.range.read(field)
         guard range.upperBound <= longest else {
-          throw field.mismatch(expected: "a range up to \(Units.text(longest))")
+          throw field.mismatch(expected: "a range with an upper bound of at most \(Units.text(longest))")
         }
         return range
       },

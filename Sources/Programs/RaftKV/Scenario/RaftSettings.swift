@@ -8,24 +8,23 @@ import FaultlineWorld
 
 /// The settings of the program `raft-kv`.
 package struct RaftSettings: Hashable, Sendable {
-  /// The rules with which nodes begin, unless `randomises` is true.
+  /// The Raft protocol options that nodes start with. If `randomizes` is true, they are varied for each seed.
   package var rules: Rules
   /// The maximum number of client sessions that the store keeps open.
   package var sessions: Int
-  /// Whether each seed chooses its own limits and timeouts at random, the latter around those of `rules`, and may switch
-  /// some rules off.
-  package var randomises: Bool
-  /// nil if servers take no snapshots.
+  /// Whether each seed randomizes the size limits, varies the timeouts, and may disable protocol extensions.
+  package var randomizes: Bool
+  /// The snapshot settings, or nil if snapshots are disabled.
   package var snapshots: SnapshotSettings?
   /// Whether each seed also chooses the snapshot settings at random.
-  package var drawsSnapshots: Bool
-  /// The highest wire version of messages that a server sends, unless `ownVersions` has one for it.
+  package var randomizesSnapshots: Bool
+  /// The highest wire version that a server uses, unless `ownVersions` overrides it.
   package var wireVersion: WireVersion
-  /// Nodes whose highest wire version differs from the group's at the start, in the order of their numbers.
+  /// The nodes that start with a different maximum wire version from the rest of the group, ordered by node ID.
   package var ownVersions: [OwnVersion] = []
-  /// Other settings with which nodes may be restarted.
+  /// Alternative settings that nodes can be restarted with.
   package var variants: [Variant] = []
-  /// The initial voters of the group, in ascending order; nil for all nodes.
+  /// The initial voters of the group, in ascending order, or nil if every node is a voter.
   package var voters: [NodeID]?
   package var begin = Begin()
   package var election = ElectionMeasure()
@@ -33,7 +32,7 @@ package struct RaftSettings: Hashable, Sendable {
   package struct Variant: Hashable, Sendable {
     package var name: String
     package var rules: Rules
-    /// nil if each node keeps the version with which it began.
+    /// The variant's wire version, or nil if each node keeps its initial version.
     package var wireVersion: WireVersion?
   }
 
@@ -43,20 +42,21 @@ package struct RaftSettings: Hashable, Sendable {
   }
 
   package init(
-    rules: Rules = .standard, sessions: Int = 1_024, randomises: Bool = false,
-    snapshots: SnapshotSettings? = .standard, drawsSnapshots: Bool = false, wireVersion: WireVersion = .newest
+    rules: Rules = .standard, sessions: Int = 1_024, randomizes: Bool = false,
+    snapshots: SnapshotSettings? = .standard, randomizesSnapshots: Bool = false, wireVersion: WireVersion = .newest
   ) {
     self.rules = rules
     self.sessions = sessions
-    self.randomises = randomises
+    self.randomizes = randomizes
     self.snapshots = snapshots
-    self.drawsSnapshots = drawsSnapshots
+    self.randomizesSnapshots = randomizesSnapshots
     self.wireVersion = wireVersion
   }
 }
 
-extension RaftSettings: VariedSettings, DrawnSettings {
-  /// Its checker sees the log of each server after each step.
+extension RaftSettings: OverridableSettings, RandomizedSettings {
+  /// Returns `.never`: final reads are unnecessary, because the checker inspects each server's log after every
+  /// step.
   package func finalReads(of workload: any Workload) -> FinalReads { .never }
 
   package static let about = ProgramDescription(
@@ -67,7 +67,7 @@ extension RaftSettings: VariedSettings, DrawnSettings {
     ],
     faults: [MembershipCommand.self, LeadershipTransfer.self],
     client: ClientDescription(
-      KVRequests.functions, standard: "register", keys: ["reads", "value_size", "sessions", "retry"]),
+      KVRequests.functions, defaultWorkload: "register", keys: ["reads", "value_size", "sessions", "retry"]),
     measures: ownMeasures, marks: ownMarks)
 
   package var variantNames: [String] { variants.map(\.name) }
@@ -94,8 +94,8 @@ extension RaftSettings: VariedSettings, DrawnSettings {
     var raft = self
     raft.rules = rules(seed: seed, keepsLeaders: scenario.keepsLeaders)
     raft.snapshots = snapshots(seed: seed)
-    raft.randomises = false
-    raft.drawsSnapshots = false
+    raft.randomizes = false
+    raft.randomizesSnapshots = false
     return raft
   }
 
@@ -107,18 +107,23 @@ extension RaftSettings: VariedSettings, DrawnSettings {
       {
         $0.reset(
           to: RaftSettings(
-            rules: $0.rules, randomises: $0.randomises, snapshots: $0.snapshots, drawsSnapshots: $0.drawsSnapshots,
+            rules: $0.rules, randomizes: $0.randomizes, snapshots: $0.snapshots,
+            randomizesSnapshots: $0.randomizesSnapshots,
             wireVersion: $0.wireVersion))
       },
-      { ($0.snapshots, $0.drawsSnapshots) = (nil, false) }, { $0.wireVersion = .newest },
+      {
+        $0.snapshots = nil
+        $0.randomizesSnapshots = false
+      },
+      { $0.wireVersion = .newest },
       { $0.rules.limits = RaftSettings().rules.limits },
     ]
   }
 }
 
 extension RaftSettings {
-  /// Replaces the settings of the group. What single nodes and variants change, and what is measured, stays as it is,
-  /// because a failure may be about that.
+  /// Replaces the group's settings during shrinking. Keeps per-node overrides, variants and the election measure,
+  /// because the failure being reproduced may depend on them.
   fileprivate mutating func reset(to settings: RaftSettings) {
     var settings = settings
     settings.variants = variants

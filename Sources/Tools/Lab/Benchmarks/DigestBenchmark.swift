@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// The cost of the digest in the event loop: one fold of two words. Each fold depends on the previous one.
+/// Measures the cost of hashing two words into a digest, as the event loop does. Each update depends on the
+/// previous one.
 struct DigestBenchmark: BenchmarkGroup {
   let name = "digest"
   let rows = ["digest/fold"]
@@ -16,7 +17,7 @@ struct DigestBenchmark: BenchmarkGroup {
       costs.append(ProcessClock.nanoseconds { Self.fold(into: &digest) } / Double(Self.folds))
     }
     // Uses the result, so that no fold can be optimized away.
-    precondition(digest != Digest(), "a digest that stands still")
+    precondition(digest != Digest(), "the digest did not change")
     return Benchmark(name: row, value: median(costs), unit: "ns/fold")
   }
 

@@ -1,8 +1,8 @@
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineScenarioLanguage
 
-/// The included scenarios with all their checks, and the reading of a large sweep.
+/// Benchmarks running the bundled scenarios with all their checks, and parsing a large sweep.
 struct ScenarioBenchmark: BenchmarkGroup {
   let name = "scenarios"
   let rows = ["scenarios/hunt", "scenarios/crdt", "scenarios/grid"]
@@ -14,10 +14,10 @@ struct ScenarioBenchmark: BenchmarkGroup {
       }
       return Benchmark(name: row, value: median(costs), unit: "CPU s")
     }
-    guard let folder = ReferenceProgram.find(row) else {
-      throw ReferenceError(message: "the folder \(row) was not found")
+    guard let directory = ReferenceProgram.find(row) else {
+      throw ReferenceError(message: "the directory \(row) was not found")
     }
-    let runs = try ScenarioFiles.read([folder.path]).flatMap { file in
+    let runs = try ScenarioFiles.read([directory.path]).flatMap { file in
       (1...3).map { Run(file.scenario, seed: $0, telemetry: .off) }
     }
     let costs = try (0..<options.runs).map { _ in try seconds { for run in runs { _ = try run.perform() } } }
@@ -31,7 +31,7 @@ struct ScenarioBenchmark: BenchmarkGroup {
     return cost / 1e9
   }
 
-  /// 900 faults at each of 1,000 points.
+  /// A sweep scenario with 1,000 points and 900 faults at each point.
   private static var grid: String {
     let times = (1...10).map { "\($0)ms" }
     return """

@@ -1,15 +1,16 @@
 import FaultlineExperiments
 import FaultlineScenarioLanguage
 
-/// Unmodified servers on virtual time. The host and the servers take turns, so that on an idle machine the real time of a
-/// run is the processor time of all of them together.
+/// Benchmarks unmodified servers on virtual time. The simulator and the servers never run concurrently, so on an
+/// idle host a run's wall-clock time equals their total CPU time.
 struct ServerBenchmark: BenchmarkGroup {
   let name = "servers"
   let rows: [String] = []
-  /// These need etcd and Redis.
+  /// The server benchmarks, which require etcd and Redis to be installed.
   let longRows = ["servers/etcd-idle", "servers/redis"]
 
-  private static let (seconds, operations) = (100, 50_000)
+  private static let seconds = 100
+  private static let operations = 50_000
 
   private static let etcd = """
     duration: \(seconds)s
@@ -34,19 +35,22 @@ struct ServerBenchmark: BenchmarkGroup {
     """
 
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
-    let (text, amount, unit, proof) =
+    let (text, amount, unit, expectedOutput) =
       row == longRows[0]
       ? (Self.etcd, Self.seconds, "simulated s/CPU s", "became leader")
       : (Self.redis, Self.operations, "operations/CPU s", "\"SET\"")
     let scenario = try ScenarioReader.read(
       text: "faultline: 1\nname: servers\nexpect: [safety]\n" + text, file: "benchmark.yaml")
-    if let obstacle = scenario.cluster.program.processes?.obstacle { throw ReferenceError(message: obstacle) }
+    if let unmetRequirement = scenario.cluster.program.processes?.unmetRequirement {
+      throw ReferenceError(message: unmetRequirement)
+    }
     let speeds = try (0..<options.runs).map { _ in
       let start = ContinuousClock.now
       let result = try Run(scenario, telemetry: .off).perform()
-      guard result.violations.isEmpty, result.recording.output.lines.contains(where: { $0.text.contains(proof) })
+      guard result.violations.isEmpty,
+        result.recording.output.lines.contains(where: { $0.text.contains(expectedOutput) })
       else {
-        throw ReferenceError(message: "\(row) did not finish its work")
+        throw ReferenceError(message: "\(row) failed or did not print the expected output")
       }
       return Double(amount) / (start.duration(to: .now) / .seconds(1))
     }

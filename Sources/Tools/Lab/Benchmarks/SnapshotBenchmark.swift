@@ -4,7 +4,7 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 
 /// Transfers a snapshot of a store with a million keys from one server to another, in memory: the snapshot is taken,
-/// compressed, split into pieces, encoded and decoded as messages, reassembled, decompressed and restored.
+/// compressed, split into chunks, encoded and decoded as messages, reassembled, decompressed and restored.
 struct SnapshotBenchmark: BenchmarkGroup {
   let name = "snapshots"
   let rows = ["snapshots/million-keys", "snapshots/size"]
@@ -18,7 +18,7 @@ struct SnapshotBenchmark: BenchmarkGroup {
     for _ in 0..<options.runs {
       var failure: String?
       let cost = ProcessClock.nanoseconds {
-        switch Self.ship(store) {
+        switch Self.transferSnapshot(store) {
         case .success(let size): share = Double(size) / Double(Self.keys)
         case .failure(let error): failure = error.message
         }
@@ -28,13 +28,13 @@ struct SnapshotBenchmark: BenchmarkGroup {
     }
     return row == rows[0]
       ? Benchmark(name: row, value: median(costs), unit: "CPU s")
-      : Benchmark(name: row, value: share, unit: "bytes a key of 32")
+      : Benchmark(name: row, value: share, unit: "bytes per 32-byte entry")
   }
 
   /// Creates the store. Keys and values are 16 pseudorandom bytes each.
   private static func filled() -> KVStore {
     var store = KVStore(sessions: 8)
-    let opening = KVCommand.bytes(openingFor: Endpoint(NodeID(9)), wish: RequestID(0))
+    let opening = KVCommand.bytes(openingFor: Endpoint(NodeID(9)), requestID: RequestID(0))
     _ = store.apply(Entry(term: 1, command: opening), at: 1)
     func bytes(_ number: UInt64) -> [UInt8] {
       var writer = WireWriter(capacity: 16)
@@ -52,18 +52,19 @@ struct SnapshotBenchmark: BenchmarkGroup {
   }
 
   /// Transfers the snapshot, and returns its size in bytes.
-  private static func ship(_ store: KVStore) -> Result<Int, ReferenceError> {
+  private static func transferSnapshot(_ store: KVStore) -> Result<Int, ReferenceError> {
     let last = LogIndex(keys) + 1
     let snapshot = Snapshot(lastIndex: last, lastTerm: 1, content: store.snapshot(level: 1))
     var actions = Outbox<Action>()
-    var (leader, follower) = (Self.leader(snapshot, &actions), Self.member(1))
-    var under: [(message: Message, isForFollower: Bool)] = []
+    var leader = Self.leader(snapshot, &actions)
+    var follower = Self.member(1)
+    var pending: [(message: Message, isForFollower: Bool)] = []
     var installed: KVStore?
     var restored: KVStore?
     func collect(_ isLeader: Bool) throws {
       while let action = actions.popFirst() {
         switch action {
-        case .send(let message, let to, _) where to == NodeID(isLeader ? 1 : 0): under.append((message, isLeader))
+        case .send(let message, let to, _) where to == NodeID(isLeader ? 1 : 0): pending.append((message, isLeader))
         case .examine(let arrived):
           restored = try KVStore(arrived.content, sessions: 8, limit: .max)
           follower.accept(arrived, &actions)
@@ -76,9 +77,9 @@ struct SnapshotBenchmark: BenchmarkGroup {
     do {
       try collect(true)
       var next = 0
-      while next < under.count, installed == nil {
-        let (message, isForFollower) = under[next]
-        under[next].message = .readIndex(term: 0, ticket: 0)
+      while next < pending.count, installed == nil {
+        let (message, isForFollower) = pending[next]
+        pending[next].message = .readIndex(term: 0, ticket: 0)
         next += 1
         var writer = WireWriter(capacity: message.wireSize())
         message.encode(into: &writer)
@@ -95,7 +96,7 @@ struct SnapshotBenchmark: BenchmarkGroup {
       return .failure(ReferenceError(message: "\(error)"))
     }
     guard installed?.fingerprint == store.fingerprint else {
-      return .failure(ReferenceError(message: "another store arrived than was sent"))
+      return .failure(ReferenceError(message: "the restored store differs from the original"))
     }
     return .success(snapshot.content.count)
   }
@@ -106,7 +107,8 @@ struct SnapshotBenchmark: BenchmarkGroup {
       snapshot: snapshot, from: (snapshot?.lastIndex ?? 0) + 1)
   }
 
-  /// A leader that was elected with the vote of the third member. Its log is empty except for the snapshot.
+  /// Returns a Raft leader whose log contains only `snapshot`. The group's third member supplies the vote that
+  /// elects it.
   private static func leader(_ snapshot: Snapshot, _ actions: inout Outbox<Action>) -> Raft {
     var leader = member(0, snapshot)
     leader.start(at: .zero, &actions)

@@ -1,8 +1,8 @@
 import FaultlineHistories
 import FaultlinePrimitives
 
-/// The cost of reading and checking a history of appends in Jepsen's format, as Elle's generator makes it for a strictly serializable
-/// database with ten clients.
+/// Measures the cost of parsing and checking a list-append history in Jepsen's format, like one that Elle generates
+/// for a strictly serializable database with ten clients.
 struct TransactionBenchmark: BenchmarkGroup {
   let name = "transactions"
   let rows = ["transactions/1m", "transactions/long-lists"]
@@ -19,11 +19,11 @@ struct TransactionBenchmark: BenchmarkGroup {
       }
       guard isolation?.anomalies.isEmpty == true else {
         throw ReferenceError(
-          message: "\(row): the history is strictly serializable, but the check did not find that")
+          message: "\(row): the history is strictly serializable, but the checker did not confirm it")
       }
       costs.append(cost / 1e9)
     }
-    complain("\(row): \(text.count >> 20) MiB of text")
+    printDiagnostic("\(row): \(text.count >> 20) MiB of text")
     return Benchmark(name: row, value: median(costs), unit: "CPU s")
   }
 
@@ -34,7 +34,8 @@ struct TransactionBenchmark: BenchmarkGroup {
       return Int(avalanche(state) % UInt64(bound))
     }
     var keys = Array(0..<10)
-    var (writes, lists) = (keys.map { _ in 0 }, keys.map { _ in "" })
+    var writes = keys.map { _ in 0 }
+    var lists = keys.map { _ in "" }
     var open = [[(key: Int, element: Int?)]?](repeating: nil, count: 10)
     var text: [UInt8] = []
     for index in 0..<2 * count {

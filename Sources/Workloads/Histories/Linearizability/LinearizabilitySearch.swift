@@ -7,11 +7,11 @@
 /// object's state, the operations in flight that have taken effect, and the operations of unknown outcome that were
 /// used. The rules that limit the alternatives are in `LinearizabilitySearch+Moves`.
 struct LinearizabilitySearch {
-  /// What an operation does to a state.
+  /// An operation's effect on the object's state.
   enum Effect: Hashable {
     case read(Int32)
     case write(Int32)
-    /// `matched` is nil if it is not known whether the expected value was found.
+    /// A compare-and-set. `matched` is nil if it is unknown whether the expected value was found.
     case cas(expected: Int32, new: Int32, matched: Bool?)
     case append(Int32)
     case add(Int32)
@@ -23,7 +23,7 @@ struct LinearizabilitySearch {
       }
     }
 
-    /// The state that the operation needs; nil if it does not need a certain one.
+    /// The state that the operation must observe, or nil if it requires no specific state.
     var observed: Int32? {
       switch self {
       case .read(let state), .cas(let state, _, matched: .some(true)): state
@@ -31,7 +31,7 @@ struct LinearizabilitySearch {
       }
     }
 
-    /// The state that the operation creates, or may create; nil if that depends on the state before.
+    /// The state that the operation creates or may create, or nil if that depends on the previous state.
     var written: Int32? {
       switch self {
       case .write(let state), .cas(_, let state, matched: nil), .cas(_, let state, matched: .some(true)): state
@@ -40,19 +40,20 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// An operation as the search uses it. Items are in order of their calls.
+  /// The search's representation of an operation. Items are sorted by invocation time.
   struct Item {
-    let place: Int
+    let position: Int
     let process: Int32
     var effect: Effect
     let call: Int64
     var end: Int64
-    /// The operation of the same process that ended at the time of this call, or -1. At equal times, no other order is
-    /// certain.
+    /// The index of the preceding operation of the same process, if it completed at the exact time that this
+    /// operation was invoked; otherwise -1.
     var before: Int32 = -1
-    /// Whether this is the `before` of another operation.
+    /// Whether another operation must be linearized after this one, because its `before` property refers to this
+    /// operation.
     var isAwaited = false
-    /// The slot of the operation while it is in flight; -1 if its outcome is unknown.
+    /// The operation's index in `slots` while it is in flight, or -1 if its outcome is unknown.
     var slot: Int32 = -1
 
     var isOpen: Bool { end == .max }
@@ -62,34 +63,35 @@ struct LinearizabilitySearch {
     var state: Int32
     /// The slots of the operations in flight that have taken effect.
     var done = SlotSet()
-    /// Operations of unknown outcome that were used and whose state may still be needed, ascending.
+    /// The operations with unknown outcomes that the search has already applied, in ascending order. An operation
+    /// is listed only while the state that it creates may still be needed.
     var used: ContiguousArray<Int32> = []
-    /// The last operation that took effect, as an index in `chain`, which links it to those before; -1 if there is
-    /// none.
+    /// The index in `chain` of the last operation that took effect, or -1 if there is none. `chain` links it to its
+    /// predecessors.
     var last: Int32 = -1
     var length = 0
   }
 
   enum Verdict {
-    /// The operations that took effect, in order, as indices in the history.
+    /// A linearization exists. `order` lists the operations that took effect, as history indices.
     case legal(order: [Int])
-    /// No configuration gets past the end of this item.
+    /// No linearization exists. The search could not get past the completion of the operation at index `item`.
     case illegal(item: Int)
     case exhausted
   }
 
-  /// A moment, and the configurations from which the search may get past it.
+  /// A backtracking frame, which holds the configurations left to try at one operation's completion.
   private struct Frame {
     let key: Key
-    var open: [Way]
+    var open: [PendingConfiguration]
     // Never iterated: the order would not be deterministic.
     var seen: Set<Key> = []
     let chainCount: Int
   }
 
-  /// A configuration, and whether the operation that ends was already tried from it. The other operations are tried
-  /// after that.
-  struct Way {
+  /// A configuration that the search has yet to explore. The search first tries to linearize the operation that is
+  /// completing, and sets `isTried`. It tries the other operations afterward.
+  struct PendingConfiguration {
     var configuration: Configuration
     var isTried = false
   }
@@ -111,37 +113,39 @@ struct LinearizabilitySearch {
   let history: History
   var states: LinearizabilityStates
   var items: [Item]
-  /// What is known about the states in advance.
+  /// Precomputed facts about the object's states, used to prune the search.
   var facts = LinearizabilityFacts()
-  /// The items of known outcome, in order of their ends.
+  /// The indices of the operations with known outcomes, in completion order. The search refers to a position in
+  /// this array as a "moment".
   var ends: [Int32] = []
-  /// For each moment, the number of items that were called up to then.
+  /// For each completion in `ends`, the number of operations invoked up to that time.
   var begun: [Int] = []
-  /// For each slot, the item that is in flight there at the present moment, or -1.
+  /// The indices of the operations currently in flight, by slot. A free slot holds -1.
   var slots: [Int32] = []
-  /// Items of unknown outcome, in order of calls.
+  /// The indices of the operations with unknown outcomes, in invocation order.
   var unknowns: [Int32] = []
-  /// For each index in `unknowns`, the previous item with the same effect, or -1.
-  var twins: [Int32] = []
-  /// Items that need a state, and items that create one regardless of the state before, both in order of calls. Both
-  /// are empty without appends.
+  /// For each operation in `unknowns`, the previous such operation with the same effect, or -1 if there is none.
+  var previousEquivalents: [Int32] = []
+  /// The operations that must observe a specific state, in invocation order. Empty if the history has no appends.
   var observers: [Int] = []
+  /// The operations that overwrite the state, in invocation order. Empty if the history has no appends.
   var resets: [Int] = []
-  /// For each state, the items among `resets` from which appends may lead to it.
+  /// For each state, the writes in `resets` whose value is a prefix of that state.
   var sources: [Int32: [Int]] = [:]
-  /// For each state, an index in `observers` of an answer that begins with it.
+  /// Caches, for each state, an operation whose returned value starts with that state. The values are indices into
+  /// `observers`.
   var awaited: [Int32: Int] = [:]
   var chain: ContiguousArray<(item: Int32, parent: Int32)> = []
   let start: Int32
-  /// The number of steps that may still be tried.
+  /// The number of search steps remaining.
   var budget: Int
   var moment = -1
-  /// The latest moment that the search has reached.
+  /// The highest index in `ends` that the search has reached.
   private var farthest = -1
 
-  /// The approximate number of bytes that may still be used to remember configurations that failed. Other
-  /// configurations may be searched again.
-  private var room = 400_000_000
+  /// The approximate number of bytes left for caching failed configurations. Uncached configurations may be
+  /// searched again.
+  private var cacheBytesLeft = 400_000_000
 
   init(_ history: History, _ items: [Item], states: LinearizabilityStates, start: Int32, budget: Int) {
     self.history = history
@@ -161,21 +165,22 @@ struct LinearizabilitySearch {
       guard next < ends.count else { return .legal(order: order(configuration)) }
       let key = Key(configuration, moment: moment)
       if !failed.contains(key) {
-        frames.append(Frame(key: key, open: [Way(configuration: configuration)], chainCount: chain.count))
+        frames.append(
+          Frame(key: key, open: [PendingConfiguration(configuration: configuration)], chainCount: chain.count))
       }
       // Backtracks to the newest frame that has an alternative left.
       while true {
         guard budget > 0 else { return .exhausted }
         guard var frame = frames.popLast() else { return .illegal(item: Int(ends[farthest])) }
-        retreat(to: frame.key.moment)
+        rewind(to: frame.key.moment)
         if let arrived = explore(&frame.open, &frame.seen) {
           configuration = arrived
           frames.append(frame)
           break
         }
         chain.removeLast(chain.count - frame.chainCount)
-        if room > 0 {
-          room -= 100 + 4 * frame.key.used.count
+        if cacheBytesLeft > 0 {
+          cacheBytesLeft -= 100 + 4 * frame.key.used.count
           failed.insert(frame.key)
         }
       }
@@ -187,8 +192,8 @@ struct LinearizabilitySearch {
     return .legal(order: order(configuration))
   }
 
-  /// Goes to the next moment whose operation has not taken effect yet, and returns it; returns `ends.count` if there is
-  /// none.
+  /// Advances to the next completion of an operation that is not linearized yet. Returns its index in `ends`, or
+  /// `ends.count` if there is none.
   private mutating func advance(_ configuration: inout Configuration) -> Int? {
     while true {
       moment += 1
@@ -211,9 +216,8 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// Goes back to an earlier moment. Operations that have ended since then are in flight again. Operations that were
-  /// called since then are not.
-  private mutating func retreat(to earlier: Int) {
+  /// Rewinds the search to an earlier index in `ends`, restoring the operations that were in flight at that point.
+  private mutating func rewind(to earlier: Int) {
     while moment > earlier {
       if moment < ends.count {
         let first = begun[moment - 1]
@@ -225,22 +229,23 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// The next configuration in which the moment's operation has taken effect; nil if there is none left.
-  private mutating func explore(_ open: inout [Way], _ seen: inout Set<Key>) -> Configuration? {
+  /// Continues the search at the current operation's completion. Returns the next search state in which that
+  /// operation is linearized, or nil if the candidates or the budget run out.
+  private mutating func explore(_ open: inout [PendingConfiguration], _ seen: inout Set<Key>) -> Configuration? {
     let item = Int(ends[moment])
     let slot = Int(items[item].slot)
-    while let way = open.popLast(), budget > 0 {
-      let configuration = way.configuration
+    while let branch = open.popLast(), budget > 0 {
+      let configuration = branch.configuration
       if configuration.done.contains(slot) { return configuration }
-      if way.isTried {
+      if branch.isTried {
         farthest = max(farthest, moment)
         seen.insert(Key(configuration, moment: moment))
         for next in moves(from: configuration, towards: slot) where seen.insert(Key(next, moment: moment)).inserted
         {
-          open.append(Way(configuration: next))
+          open.append(PendingConfiguration(configuration: next))
         }
       } else {
-        open.append(Way(configuration: configuration, isTried: true))
+        open.append(PendingConfiguration(configuration: configuration, isTried: true))
         if let arrived = taking(item, in: configuration) { return arrived }
       }
     }
@@ -253,17 +258,17 @@ struct LinearizabilitySearch {
     order.reserveCapacity(configuration.length)
     var link = configuration.last
     while link >= 0 {
-      order.append(items[Int(chain[Int(link)].item)].place)
+      order.append(items[Int(chain[Int(link)].item)].position)
       link = chain[Int(link)].parent
     }
     return order.reversed()
   }
 }
 
-/// A set of slots. Slots below 64, usually all of them, need no allocation.
+/// A bit set of in-flight operation slots. The first 64 slots, which usually suffice, need no heap allocation.
 struct SlotSet: Hashable {
   private var low: UInt64 = 0
-  /// Slots from 64 on, without trailing zeros, so that equal sets compare equal.
+  /// The bitmap for slots 64 and above, without trailing zero words so that equal sets compare equal.
   private var high: ContiguousArray<UInt64> = []
 
   func contains(_ slot: Int) -> Bool {

@@ -1,19 +1,22 @@
-/// Finds a linearization without a search, if all operations went through one replicated log. Each answer then has the
-/// log index that it reflects, and operations take effect in the order of the log.
+/// Finds a linearization without a search if all operations went through one replicated log. Each response then
+/// carries the log index that it reflects, and operations take effect in log order.
 ///
-/// If an answer needs a state that is not there, operations of unknown outcome that create it are inserted. Each step
-/// is checked as in the search, so the order is a proof. If no order is found, the history may still have one.
+/// If a response requires a different state, operations with unknown outcomes are inserted to create it. Each step
+/// is validated as in the search, so the resulting order is a proof. If no order is found, the history may still be
+/// linearizable.
 struct LinearizabilityWitness {
   private var search: LinearizabilitySearch
   private var state: Int32
-  /// Operations of unknown outcome that are not in the order yet.
+  /// The operations with unknown outcomes that have not been linearized yet.
   private var unused: [Int]
   private var isOrdered: [Bool]
-  /// The latest call of all operations in the order. An operation that ended before it cannot follow.
+  /// The latest invocation time among the operations linearized so far. An operation that completed before this
+  /// time cannot be linearized after them.
   private var latestCall = Int64.min
 
-  /// The maximum number of operations of unknown outcome that are inserted in a row.
-  private static let longestBridge = 3
+  /// The maximum number of consecutive operations with unknown outcomes that may be inserted into the
+  /// linearization.
+  private static let maxBridgeLength = 3
 
   init(_ search: LinearizabilitySearch) {
     self.search = search
@@ -35,7 +38,9 @@ struct LinearizabilityWitness {
     for item in known.sorted(by: { rank($0) < rank($1) }) {
       if take(item) { continue }
       var missing: [Int] = []
-      for length in 1...Self.longestBridge where missing.isEmpty { missing = bridge(to: item, from: state, length) }
+      for length in 1...Self.maxBridgeLength where missing.isEmpty {
+        missing = bridge(to: item, from: state, length)
+      }
       unused.removeAll { missing.contains($0) }
       guard !missing.isEmpty, missing.allSatisfy({ take($0) }), take(item) else { return false }
     }
@@ -43,11 +48,12 @@ struct LinearizabilityWitness {
   }
 
   private static func operation(_ item: Int, _ search: LinearizabilitySearch) -> History.Entry {
-    search.history.operations[search.items[item].place]
+    search.history.operations[search.items[item].position]
   }
 
   private mutating func take(_ item: Int) -> Bool {
-    let (before, effect) = (Int(search.items[item].before), search.items[item].effect)
+    let before = Int(search.items[item].before)
+    let effect = search.items[item].effect
     guard search.items[item].end >= latestCall, before < 0 || isOrdered[before],
       let next = search.apply(effect, to: state)
     else { return false }
@@ -57,7 +63,9 @@ struct LinearizabilityWitness {
     return true
   }
 
-  /// Finds `length` operations of unknown outcome after which `item` can take effect; empty if there are none.
+  /// Searches for a sequence of `length` operations with unknown outcomes that would explain the result of the
+  /// operation at index `item`, if they were linearized before it. Returns an empty array if there is no such
+  /// sequence.
   private mutating func bridge(to item: Int, from state: Int32, _ length: Int, used: [Int] = []) -> [Int] {
     guard length > 0 else { return search.apply(search.items[item].effect, to: state) == nil ? [] : used }
     for unknown in unused

@@ -1,25 +1,27 @@
 import FaultlineNode
 import FaultlineTelemetry
 
-/// A history of transactions that append to lists, or that write registers. Each value is written at most once to each key, so a read
-/// shows whose write it has seen.
+/// A history of transactions that append to lists or write registers. Each value is written at most once per key,
+/// so a read identifies the write that it observed.
 ///
-/// Everything refers to everything else by its index, and -1 stands for nothing. That keeps ten million transactions within 3 GB.
+/// All references are array indices, with -1 for none. This keeps ten million transactions within 3 GB.
 package struct Transactions: Sendable {
-  /// In the order of their ends.
+  /// One transaction. Transactions are stored in completion order.
   struct Transaction: Sendable {
-    /// As in `History.Entry`. Unless the transaction has succeeded, it has no end.
+    /// The invocation time, in the same units as `History.Entry.call`.
     var call: Int64
+    /// The completion time if the transaction succeeded; otherwise `Int64.max`.
     var end: Int64
-    /// The operation's number, or else the index of its last event.
+    /// The operation number or, if there is none, the index of the transaction's last event.
     var number: UInt64
     var line: Int32
     var firstStep: Int32
     var process: Int32
-    /// The transaction of the same process that had succeeded last when this one began.
+    /// The index of the last transaction that the same process completed successfully before this one began; -1 if
+    /// there is none.
     var previous: Int32 = -1
     var outcome: OutcomeKind
-    /// Whether it has succeeded, or has an unknown outcome and a write that was read.
+    /// Whether the transaction is known to have committed, because it succeeded or one of its writes was read.
     var isCommitted: Bool
   }
 
@@ -27,34 +29,36 @@ package struct Transactions: Sendable {
     enum Kind: UInt8 { case write, read, unknownRead }
 
     let key: Int32
-    /// The version that is written or read. For a read of a list, it is the node at which the list ends.
+    /// The index of the version that this step writes or reads. For a list read, it is instead the index of the
+    /// prefix tree node for the list's last element.
     var target: Int32
-    /// The transaction's last step before this one that has the same key.
+    /// The index of the transaction's previous step on the same key.
     let previous: Int32
     var kind: Kind
   }
 
-  /// A value of a key, or an element of its list.
+  /// A value written to a register, or an element appended to a list.
   struct Version: Sendable {
     var writer: Int32 = -1
-    /// The first node that has it. For a register, it is 0 if the version was read.
+    /// The index of the first prefix tree node that contains this version, or -1 if the version was never read.
+    /// Registers have no prefix tree, so for them the value 0 only means that the version was read.
     var node: Int32 = -1
-    /// The writer's last version of the same key before this one.
+    /// The previous version that the same transaction wrote to the key, or -1 if there is none.
     var earlier: Int32 = -1
-    /// Whether its writer has not written the key again.
+    /// Whether this is the writer's final write to the key.
     var isLast = true
   }
 
-  /// The lists that were read from a key form a tree, in which each node stands for the list that ends with it. In a correct history,
-  /// the tree is a path.
+  /// A node in the prefix tree that holds all lists read from one key. The path from the root to the node
+  /// represents one list. In a correct history, the tree has no branches.
   struct Node: Sendable {
-    /// The code of the element.
+    /// The element, encoded by `ValueCodes`.
     let element: Int64
     let version: Int32
     let parent: Int32
     var child: Int32 = -1
     let sibling: Int32
-    /// The first transaction that has read it.
+    /// The first transaction that read a list with this node's element at this node's position.
     let reader: Int32
   }
 
@@ -62,18 +66,19 @@ package struct Transactions: Sendable {
   var steps: ContiguousArray<Step> = []
   var versions: ContiguousArray<Version> = []
   var nodes: ContiguousArray<Node> = []
-  /// For each key, the last of the nodes without a parent.
+  /// For each key, the most recently added root node of its prefix tree.
   var roots: ContiguousArray<Int32> = []
-  /// The codes of the keys, and those of the versions, grouped by key.
+  /// Maps keys, encoded by `ValueCodes`, to key indices.
   var keys = Numbering()
+  /// Maps (encoded value, key index) pairs to indices into `versions`.
   var values = Numbering()
   var codes = ValueCodes()
   var processes: [Value] = []
-  /// Whether the keys hold lists.
+  /// Whether the keys hold lists rather than registers.
   var hasLists = false
-  /// Whether the moments are nanoseconds.
+  /// Whether the transactions' times are in nanoseconds. If false, they only give the order of events.
   var hasTimes = false
-  /// Whether any transaction has an invocation, without which real time orders nothing.
+  /// Whether the history records any invocation. Without invocations, there is no real-time order.
   var hasInvocations = false
 
   package var count: Int { transactions.count }
@@ -84,11 +89,11 @@ package struct Transactions: Sendable {
     return Int(transactions[transaction].firstStep)..<end
   }
 
-  /// The version that a read has returned, or with which its list ends.
+  /// Returns the version that a read observed. For a list read, this is the version of the list's last element.
   @inline(__always)
   func version(read target: Int32) -> Int32 { hasLists && target >= 0 ? nodes[Int(target)].version : target }
 
-  /// -1 unless a committed transaction has written the version.
+  /// Returns the committed transaction that wrote the version, or -1 if there is none.
   @inline(__always)
   func committedWriter(of version: Int32) -> Int32 {
     let writer = version < 0 ? -1 : versions[Int(version)].writer
@@ -97,11 +102,12 @@ package struct Transactions: Sendable {
 
   func key(of version: Int32) -> Int32 { values.entries[Int(version)].group }
 
-  /// The first node after this one in the lists of a key. Its siblings are the others.
+  /// Returns the first child of a node, or the key's first root if `node` is -1. `sibling` links the remaining
+  /// children.
   @inline(__always)
   func child(of node: Int32, key: Int32) -> Int32 { node < 0 ? roots[Int(key)] : nodes[Int(node)].child }
 
-  /// Calls `body` with each read of a committed transaction whose result is known.
+  /// Calls `body` for each read that belongs to a committed transaction and has a known result.
   @inline(__always)
   func forEachRead(_ body: (_ reader: Int32, Step) -> Void) {
     for reader in transactions.indices where transactions[reader].isCommitted {
@@ -109,12 +115,12 @@ package struct Transactions: Sendable {
     }
   }
 
-  /// Whether transactions of two clients have used a key at the same time, and one of them has written it.
+  /// Whether transactions of two clients accessed a key concurrently, and at least one of them wrote it.
   package var hasContention: Bool {
     typealias Use = (end: Int64, process: Int32)
     var last = [(use: Use, write: Use)](repeating: ((.min, -1), (.min, -1)), count: keys.count)
-    for (place, transaction) in transactions.enumerated() where transaction.outcome != .info {
-      for step in steps[steps(of: place)] {
+    for (position, transaction) in transactions.enumerated() where transaction.outcome != .info {
+      for step in steps[steps(of: position)] {
         let other = step.kind == .write ? last[Int(step.key)].use : last[Int(step.key)].write
         if other.end > transaction.call, other.process != transaction.process { return true }
         guard transaction.outcome == .ok else { continue }
@@ -126,19 +132,20 @@ package struct Transactions: Sendable {
   }
 }
 
-/// Keys and values as 64-bit codes. The code of a usual integer is the integer itself.
+/// Encodes keys and values as 64-bit integers. An integer of at least `Int64.min / 2` is its own code. The codes
+/// below that are assigned to all other values.
 struct ValueCodes: Sendable {
   static let null = Int64.min
-  private static let leastInteger = Int64.min / 2
+  private static let minInteger = Int64.min / 2
 
   private var others = ValueNumbers()
 
   mutating func code(of value: Value) -> Int64 {
-    if case .integer(let integer) = value, integer >= Self.leastInteger { return integer }
+    if case .integer(let integer) = value, integer >= Self.minInteger { return integer }
     return Self.null + Int64(others.number(of: value))
   }
 
   func value(of code: Int64) -> Value {
-    code >= Self.leastInteger ? .integer(code) : others.values[Int(code - Self.null)]
+    code >= Self.minInteger ? .integer(code) : others.values[Int(code - Self.null)]
   }
 }

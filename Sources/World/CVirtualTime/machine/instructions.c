@@ -1,22 +1,24 @@
-// Instructions that tell time, chance or the number of the processor.
+// Emulates instructions that return the time, random numbers or the CPU ID.
 //
-// The kernel makes `rdtsc` trap, and `cpuid` on processors that can do so. Nothing makes `rdrand`, `rdseed` and `rdpid` trap. The
-// host therefore finds them in each file whose code is mapped, and replaces their opcode in memory by an invalid one. The same
-// bytes also occur within other instructions and in data. They count only if the host reaches them by decoding from the beginning
-// of a function, which it finds in the file's table for unwinding (`.eh_frame_hdr`, Linux Standard Base, section 10.6).
+// The kernel can trap `rdtsc`, and `cpuid` on some CPUs, but not `rdrand`, `rdseed` and `rdpid`. The tracer
+// therefore scans each file mapped as code for these three, and replaces their opcode in memory with an invalid
+// one. The same bytes also occur inside other instructions and in data, so a match counts only if decoding from the
+// start of its function reaches it. Function boundaries come from the unwind table (`.eh_frame_hdr`, Linux Standard
+// Base, section 10.6).
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <cpuid.h>
 #include <elf.h>
 #include <pthread.h>
 #include <sys/mman.h>
 
-/// The three instructions are 0F C7 and a byte from F0 on. The host replaces C7.
+/// The opcode byte that the tracer replaces to intercept `rdrand`, `rdseed` and `rdpid`. These instructions are
+/// encoded as 0F C7 followed by a byte in the range F0 to FF.
 #define OPCODE 0xC7
 #define INVALID_OPCODE 0x0A
 
-/// Where a file has that byte, and at which address it wants to have it.
+/// The file offset and link-time address of an opcode byte to replace.
 typedef struct {
   uint64_t offset, address;
 } site;
@@ -25,13 +27,14 @@ typedef struct scanned_file {
   struct stat status;
   uint64_t entry;
   buffer sites;
-  /// Whether there seem to be such instructions outside of the functions that the table has.
-  bool has_others;
+  /// Whether the file seems to contain `rdrand` or `rdseed` instructions that are not patched, because they lie
+  /// outside the functions listed in its unwind table.
+  bool has_unpatched_sites;
   bool is_go;
   struct scanned_file *next;
 } scanned_file;
 
-// MARK: Finding them
+// MARK: Scanning
 
 typedef struct {
   const unsigned char *bytes;
@@ -40,7 +43,7 @@ typedef struct {
   size_t segment_count;
 } elf_file;
 
-/// Returns a null pointer unless the file has `size` bytes for this address.
+/// Returns the file content at a link-time address, or NULL if fewer than `size` bytes are available.
 static const unsigned char *bytes_at(const elf_file *file, uint64_t address, size_t size) {
   for (const Elf64_Phdr *each = file->segments; each < file->segments + file->segment_count; each++) {
     uint64_t within = address - each->p_vaddr;
@@ -59,11 +62,11 @@ static int32_t number_at(const elf_file *file, uint64_t address) {
   return number;
 }
 
-/// The beginning of the function that has this address; 0 if the table has none.
+/// Returns the start of the function that contains `address`, or 0 if it is not in the unwind table.
 static uint64_t function_at(const elf_file *file, uint64_t address) {
   uint64_t table = 0;
-  for (size_t place = 0; place < file->segment_count; place++) {
-    if (file->segments[place].p_type == PT_GNU_EH_FRAME) table = file->segments[place].p_vaddr;
+  for (size_t index = 0; index < file->segment_count; index++) {
+    if (file->segments[index].p_type == PT_GNU_EH_FRAME) table = file->segments[index].p_vaddr;
   }
   // The version, and the encodings that all linkers use: each entry has two offsets of 4 bytes from the table.
   if (!table || number_at(file, table) != 0x3B031B01) return 0;
@@ -72,18 +75,21 @@ static uint64_t function_at(const elf_file *file, uint64_t address) {
     int64_t middle = (low + high) / 2;
     *(table + number_at(file, table + 12 + 8 * middle) <= address ? &low : &high) = middle;
   }
-  uint64_t start = table + number_at(file, table + 12 + 8 * low), description = table + number_at(file, table + 16 + 8 * low);
+  uint64_t start = table + number_at(file, table + 12 + 8 * low),
+           description = table + number_at(file, table + 16 + 8 * low);
   bool is_same = description + 8 + number_at(file, description + 8) == start;
   return is_same && address - start < (uint32_t)number_at(file, description + 12) ? start : 0;
 }
 
-static size_t prefix_length(const unsigned char *code, size_t room) {
+static size_t prefix_length(const unsigned char *code, size_t capacity) {
   size_t length = 0;
-  while (length < room && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40)) length++;
+  while (length < capacity && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40))
+    length++;
   return length;
 }
 
-/// Whether the three bytes at `address` end an instruction of the function, and only prefixes come before them.
+/// Returns whether the three bytes at `address` are a whole instruction (ignoring prefixes) rather than part of
+/// other instructions. Finds the instruction boundaries by decoding from the start of `function`.
 static bool is_instruction(const elf_file *file, uint64_t function, uint64_t address) {
   size_t size = address + 3 - function;
   const unsigned char *code = bytes_at(file, function, size);
@@ -93,7 +99,7 @@ static bool is_instruction(const elf_file *file, uint64_t function, uint64_t add
   return false;
 }
 
-/// Code that has taken a random number looks at the carry flag, which says whether it got one.
+/// Whether the instruction tests the carry flag, as code does after `rdrand` or `rdseed` to check for success.
 static bool tests_carry(const unsigned char *code) {
   return (code[0] & 0xFE) == 0x72 || (code[0] == 0x0F && (code[1] & 0xEE) == 0x82);
 }
@@ -107,15 +113,15 @@ static void scan_segment(const elf_file *file, const Elf64_Phdr *segment, scanne
     site each = {segment->p_offset + (at - start), segment->p_vaddr + (at - start)};
     uint64_t function = function_at(file, each.address - 1);
     if (!function) {
-      found->has_others |= tests_carry(at + 2);
+      found->has_unpatched_sites |= tests_carry(at + 2);
     } else if (is_instruction(file, function, each.address - 1)) {
       append(&found->sites, &each, sizeof each);
     }
   }
 }
 
-/// The linker of Go puts this mark among the variables (`debug/buildinfo`).
-static bool has_mark_of_go(const elf_file *file, const Elf64_Phdr *segment) {
+/// Whether the data segment contains the marker that the Go linker emits (`debug/buildinfo`).
+static bool has_go_marker(const elf_file *file, const Elf64_Phdr *segment) {
   static const char mark[] = "\xff Go buildinf:";
   const unsigned char *start = bytes_at(file, segment->p_vaddr, segment->p_filesz);
   return start && memmem(start, segment->p_filesz, mark, strlen(mark));
@@ -123,22 +129,25 @@ static bool has_mark_of_go(const elf_file *file, const Elf64_Phdr *segment) {
 
 static void scan(int descriptor, scanned_file *found) {
   size_t size = found->status.st_size;
-  const Elf64_Ehdr *header = size < sizeof *header ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
+  const Elf64_Ehdr *header =
+    size < sizeof *header ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
   if (header == MAP_FAILED) return;
-  bool is_valid = !memcmp(header->e_ident, ELFMAG, SELFMAG) && header->e_machine == EM_X86_64 && header->e_phoff % 8 == 0
-    && header->e_phoff < size && header->e_phnum * sizeof(Elf64_Phdr) <= size - header->e_phoff;
+  bool is_valid = !memcmp(header->e_ident, ELFMAG, SELFMAG) && header->e_machine == EM_X86_64
+    && header->e_phoff % 8 == 0 && header->e_phoff < size
+    && header->e_phnum * sizeof(Elf64_Phdr) <= size - header->e_phoff;
   if (is_valid) {
-    elf_file file = {(const void *)header, size, (const void *)((const char *)header + header->e_phoff), header->e_phnum};
+    elf_file file = {
+      (const void *)header, size, (const void *)((const char *)header + header->e_phoff), header->e_phnum};
     found->entry = header->e_entry;
     for (const Elf64_Phdr *each = file.segments; each < file.segments + file.segment_count; each++) {
       if (each->p_type == PT_LOAD && each->p_flags & PF_X) scan_segment(&file, each, found);
-      if (each->p_type == PT_LOAD && each->p_flags & PF_W) found->is_go |= has_mark_of_go(&file, each);
+      if (each->p_type == PT_LOAD && each->p_flags & PF_W) found->is_go |= has_go_marker(&file, each);
     }
   }
   munmap((void *)header, size);
 }
 
-/// Each file is scanned once for all machines.
+/// Scans a file for instructions that must be patched. The result is cached for all machines.
 static const scanned_file *find_sites(int descriptor, const struct stat *status) {
   static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
   static scanned_file *known;
@@ -146,7 +155,8 @@ static const scanned_file *find_sites(int descriptor, const struct stat *status)
   scanned_file *found = known;
   for (; found; found = found->next) {
     const struct stat *old = &found->status;
-    bool is_same = old->st_ino == status->st_ino && old->st_dev == status->st_dev && old->st_size == status->st_size;
+    bool is_same =
+      old->st_ino == status->st_ino && old->st_dev == status->st_dev && old->st_size == status->st_size;
     if (is_same && !memcmp(&old->st_ctim, &status->st_ctim, sizeof old->st_ctim)) break;
   }
   if (!found) {
@@ -159,20 +169,21 @@ static const scanned_file *find_sites(int descriptor, const struct stat *status)
   return found;
 }
 
-// MARK: Replacing them
+// MARK: Patching
 
-static const scanned_file *find_and_name_sites(const thread *self, int descriptor, const struct stat *status) {
+static const scanned_file *find_sites_and_warn(const thread *self, int descriptor, const struct stat *status) {
   const scanned_file *found = find_sites(descriptor, status);
   char path[PATH_MAX];
-  if (found->has_others) {
-    note_approximation(
-      self, "%.200s may execute rdrand or rdseed, whose numbers would not follow the seed.", path_of(descriptor, path));
+  if (found->has_unpatched_sites) {
+    record_approximation(
+      self, "%.200s may execute rdrand or rdseed, whose results would not be deterministic.",
+      path_of(descriptor, path));
   }
   return found;
 }
 
 void note_generated_code(const thread *self) {
-  note_approximation(self, "In code that a program generates, rdrand and rdseed would not follow the seed.");
+  record_approximation(self, "In code generated at run time, rdrand and rdseed would not be deterministic.");
 }
 
 HANDLER(mprotect) {
@@ -181,13 +192,13 @@ HANDLER(mprotect) {
 }
 
 bool has_random_instructions(const thread *self, const open_file *file) {
-  return S_ISREG(file->status.st_mode) && find_and_name_sites(self, file->copy, &file->status)->sites.count;
+  return S_ISREG(file->status.st_mode) && find_sites_and_warn(self, file->copy, &file->status)->sites.count;
 }
 
 void patch_mapping(thread *self, const open_file *file, pointer start, uint64_t offset, size_t size) {
   buffer sites = find_sites(file->copy, &file->status)->sites;
-  for (size_t place = 0; place < ELEMENT_COUNT(site, sites); place++) {
-    uint64_t within = ELEMENTS(site, sites)[place].offset - offset;
+  for (size_t index = 0; index < ELEMENT_COUNT(site, sites); index++) {
+    uint64_t within = ELEMENTS(site, sites)[index].offset - offset;
     if (within < size && !patch_memory(self, start + within, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) {
       vt_fail("replacing rdrand");
     }
@@ -200,19 +211,19 @@ void patch_executable(thread *self, pointer entry) {
   snprintf(path, sizeof path, "/proc/%d/exe", self->tid);
   SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0 || fstat(file, &status)) return;
-  const scanned_file *found = find_and_name_sites(self, file, &status);
+  const scanned_file *found = find_sites_and_warn(self, file, &status);
   self->process->is_go = found->is_go;
   set_breakpoints(self, file, entry - found->entry, 0, 0);
   set_probes(self, file, entry - found->entry);
-  for (size_t place = 0; place < ELEMENT_COUNT(site, found->sites); place++) {
-    pointer address = ELEMENTS(site, found->sites)[place].address + entry - found->entry;
+  for (size_t index = 0; index < ELEMENT_COUNT(site, found->sites); index++) {
+    pointer address = ELEMENTS(site, found->sites)[index].address + entry - found->entry;
     if (!patch_memory(self, address, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");
   }
 }
 
-// MARK: Carrying them out
+// MARK: Emulation
 
-/// The answer of `cpuid` without random numbers from the processor, and without its number.
+/// Emulates `cpuid`, hiding the CPU ID and the support for `rdrand` and `rdseed`.
 static void describe_processor(struct user_regs_struct *registers) {
   unsigned leaf = (unsigned)registers->rax, part = (unsigned)registers->rcx, a, b, c, d;
   allow_cpuid();
@@ -220,11 +231,11 @@ static void describe_processor(struct user_regs_struct *registers) {
   share_traps();
   if (leaf == 1) {
     c &= ~(1u << 30);  // rdrand
-    b &= 0xFFFFFF;     // the processor's number
+    b &= 0xFFFFFF;  // APIC ID
   } else if (leaf == 7 && part == 0) {
     b &= ~(1u << 18);  // rdseed
   } else if (leaf == 11 || leaf == 31) {
-    d = 0;  // the processor's number
+    d = 0;  // APIC ID
   }
   registers->rax = a;
   registers->rbx = b;
@@ -232,14 +243,14 @@ static void describe_processor(struct user_regs_struct *registers) {
   registers->rdx = d;
 }
 
-/// Returns false if the code is no instruction that the host has replaced.
+/// Emulates a patched `rdrand`, `rdseed` or `rdpid`. Returns false if `code` is not a patched instruction.
 static bool emulate_replaced(thread *self, const unsigned char code[8], struct user_regs_struct *registers) {
   size_t length = prefix_length(code, 4);
   if (code[length] != 0x0F || code[length + 1] != INVALID_OPCODE || code[length + 2] < 0xF0) return false;
-  unsigned long long *all[] = {
-    &registers->rax, &registers->rcx, &registers->rdx, &registers->rbx, &registers->rsp, &registers->rbp, &registers->rsi,
-    &registers->rdi, &registers->r8,  &registers->r9,  &registers->r10, &registers->r11, &registers->r12, &registers->r13,
-    &registers->r14, &registers->r15};
+  unsigned long long *all[] = {&registers->rax, &registers->rcx, &registers->rdx, &registers->rbx,
+                               &registers->rsp, &registers->rbp, &registers->rsi, &registers->rdi,
+                               &registers->r8,  &registers->r9,  &registers->r10, &registers->r11,
+                               &registers->r12, &registers->r13, &registers->r14, &registers->r15};
   int rex = length && (code[length - 1] & 0xF0) == 0x40 ? code[length - 1] : 0;
   unsigned long long *target = all[(rex & 1) << 3 | (code[length + 2] & 7)];
   registers->rip += length + 3;
@@ -249,10 +260,12 @@ static bool emulate_replaced(thread *self, const unsigned char code[8], struct u
     return true;
   }
   uint64_t random = next_random(self->process->program);
-  *target = rex & 8 ? random : memchr(code, 0x66, length) ? (*target & ~0xFFFFull) | (uint16_t)random : (uint32_t)random;
+  *target = rex & 8              ? random
+    : memchr(code, 0x66, length) ? (*target & ~0xFFFFull) | (uint16_t)random
+                                 : (uint32_t)random;
   const uint64_t carry = 1, arithmetic_flags = 0x8D5;
   registers->eflags = (registers->eflags & ~arithmetic_flags) | carry;
-  note_approximation(self, "The instructions rdrand and rdseed give numbers that follow the seed.");
+  record_approximation(self, "The instructions rdrand and rdseed return numbers derived from the seed.");
   return true;
 }
 
@@ -262,7 +275,8 @@ bool emulate_instruction(thread *self, int signal, bool *reads_time) {
   unsigned char code[8] = {0};
   trace(PTRACE_GETREGS, self->tid, 0, &registers);
   // The instruction may be at the end of its mapping.
-  for (size_t size = sizeof code; size && !read_memory(self, registers.rip, code, size); size--) {}
+  for (size_t size = sizeof code; size && !read_memory(self, registers.rip, code, size); size--) {
+  }
   bool is_rdtscp = !memcmp(code, "\x0F\x01\xF9", 3);
   if (signal == SIGILL) {
     if (!emulate_replaced(self, code, &registers)) return false;
@@ -270,7 +284,7 @@ bool emulate_instruction(thread *self, int signal, bool *reads_time) {
     describe_processor(&registers);
     registers.rip += 2;
   } else if (!memcmp(code, "\x0F\x31", 2) || is_rdtscp) {
-    // Two readings are never equal.
+    // The counter ensures that no two readings are equal.
     uint64_t reading = read_clock(self, CLOCK_MONOTONIC) + self->process->program->timestamps++;
     count_clock_read(self->machine);
     registers.rip += is_rdtscp ? 3 : 2;

@@ -1,30 +1,35 @@
 // Threads that wait for others by spinning on memory, without any system call.
 //
-// The watchdog stops such a thread at a moment that no seed decides. That does not matter if its loop changes nothing: the
-// registers and the memory are then the same after any number of rounds. The host finds this out by single steps, and lets the
-// thread wait at the same instruction of the loop in every run. A search that fails leaves no trace, because the thread has only
-// made steps that it would have made anyway.
+// The watchdog stops such a thread at a nondeterministic point. That is harmless if the loop has no side effects,
+// because registers and memory are the same after any number of iterations. The tracer detects this by
+// single-stepping, and blocks the thread at the same loop instruction in every run. A failed detection has no
+// effect, because the thread only executed instructions that it would have executed anyway.
 //
-// A loop may also add to counters that it never reads, as MongoDB does for its statistics. The host then sets the counters as if
-// the thread had gone on until the first of them reached a multiple of 2^32. That state is the same in every run too.
+// A loop may also increment counters that it never reads, as MongoDB does for statistics. The tracer then sets the
+// counters as if the thread had continued until the first counter reached a multiple of 2^32. That state is also
+// deterministic.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
-/// A search takes this many steps for each time that the watchdog has stopped the thread, up to a limit.
-#define STEPS_FOR_A_STOP 256
-#define LONGEST_LOOP 8192
-/// The search gives up on a process with more writable address space, or more memory.
-#define MOST_ADDRESSES (64ul << 30)
-#define MOST_MEMORY (1ul << 30)
-#define MOST_COUNTERS 16
-#define LARGEST_INCREMENT 65536
-/// A loop that compares a counter with any bound behaves otherwise with this value, and so does one whose counter has 32 bits.
+/// Spin loop detection may single-step only a limited number of instructions. That budget grows by this amount each
+/// time the watchdog stops a thread, up to MAX_LOOP_LENGTH.
+#define STEPS_PER_STOP 256
+#define MAX_LOOP_LENGTH 8192
+/// Limits on a process's writable address space and resident memory. Spin loop detection is skipped for larger
+/// processes.
+#define MAX_ADDRESS_SPACE (64ul << 30)
+#define MAX_MEMORY (1ul << 30)
+#define MAX_COUNTERS 16
+#define MAX_INCREMENT 65536
+/// A test value that is written to a counter to find out whether a spin loop depends on that counter. The value is
+/// so large that the loop behaves differently if it compares the counter with a bound, or if the counter has only
+/// 32 bits.
 #define PROBE 0x3FFFFFFFFFFFFFFF
 
 typedef struct user_regs_struct registers;
 
-/// The registers before each instruction of a loop.
+/// A trace of one loop iteration, with the register values before each instruction.
 typedef struct {
   const registers *steps;
   int length;
@@ -32,7 +37,8 @@ typedef struct {
 
 // MARK: Steps
 
-/// Leaves out the flags for parity and half carry, which depend on the lowest bits of a counter.
+/// Returns the registers without the parity and auxiliary carry flags, which vary with the lowest bits of a loop
+/// counter.
 static registers comparable(registers all) {
   all.eflags &= ~0x14ull;
   return all;
@@ -44,12 +50,13 @@ static int compare(registers one, registers other) {
   return memcmp(&one, &other, sizeof one);
 }
 
-/// Executes one instruction. Returns false if that is a system call or a trap, or if the thread stops for another reason.
+/// Executes one instruction. Returns false if that is a system call or a trap, or if the thread stops for another
+/// reason.
 static bool step(thread *self, registers *now) {
   long code = ptrace(PTRACE_PEEKTEXT, self->tid, now->rip, 0);
   const int syscall = 0x050F, interrupt = 0xCD, breakpoint = 0xCC;
   if ((code & 0xFFFF) == syscall || (code & 0xFF) == interrupt || (code & 0xFF) == breakpoint) return false;
-  show_clock(self);
+  update_clock_page(self);
   int status = resume(self, PTRACE_SINGLESTEP, 0);
   if (status != W_STOPCODE(SIGTRAP)) {
     self->missed_stop = status ? status : -1;
@@ -64,8 +71,9 @@ static bool take_steps(thread *self, int count, registers *now) {
   return !count;
 }
 
-/// Runs the thread from the beginning of a round for as long as its registers are those of the loop. Returns the number of steps
-/// after which they were. If that is not the length of the loop, one more step may have been made.
+/// Single-steps the thread through one iteration of `loop`, for as long as its registers match the recorded ones.
+/// Returns the number of matching steps. After a mismatch, the thread may have executed one more step than that
+/// number.
 static int follow(thread *self, loop loop) {
   registers now = loop.steps[0];
   int done = 0;
@@ -84,30 +92,32 @@ typedef struct {
 
 static void add_hash(buffer *hashes, pointer address, const uint64_t *words, size_t size) {
   page_hash page = {address, 0};
-  for (size_t place = 0; place < size / 8; place++) {
-    page.hash = (page.hash << 7 | page.hash >> 57) * 0x9E3779B97F4A7C15 + words[place];
+  for (size_t index = 0; index < size / 8; index++) {
+    page.hash = (page.hash << 7 | page.hash >> 57) * 0x9E3779B97F4A7C15 + words[index];
   }
   append(hashes, &page, sizeof page);
 }
 
-/// Hashes the pages of a mapping that are in memory. Returns false if there are too many.
+/// Hashes the resident pages of a memory mapping. Returns false if the page map is unreadable or the total amount
+/// of hashed memory exceeds MAX_MEMORY.
 static bool hash_mapping(const thread *self, int page_map, pointer from, pointer until, buffer *hashes) {
   uint64_t entries[512], *page = (uint64_t *)self->machine->scratch;
   for (; from < until; from += COUNT(entries) * PAGE_SIZE) {
     size_t count = MIN(COUNT(entries), (until - from) / PAGE_SIZE);
     if (pread(page_map, entries, count * 8, from / PAGE_SIZE * 8) != (ssize_t)count * 8) return false;
-    for (size_t place = 0; place < count; place++) {
+    for (size_t index = 0; index < count; index++) {
       // The two highest bits say that the page is present or swapped.
-      pointer address = from + place * PAGE_SIZE;
-      if (entries[place] >> 62 && read_memory(self, address, page, PAGE_SIZE)) add_hash(hashes, address, page, PAGE_SIZE);
+      pointer address = from + index * PAGE_SIZE;
+      if (entries[index] >> 62 && read_memory(self, address, page, PAGE_SIZE))
+        add_hash(hashes, address, page, PAGE_SIZE);
     }
-    if (ELEMENT_COUNT(page_hash, *hashes) > MOST_MEMORY / PAGE_SIZE) return false;
+    if (ELEMENT_COUNT(page_hash, *hashes) > MAX_MEMORY / PAGE_SIZE) return false;
   }
   return true;
 }
 
-/// Hashes all that the thread can change besides its general registers. The others have the address 0. Returns false if that is
-/// too much.
+/// Hashes the thread's writable memory and floating-point registers. The register hash is stored with address 0.
+/// Returns false if the process is too large to hash.
 static bool hash_state(const thread *self, buffer *hashes) {
   uint64_t vectors[sizeof(struct user_fpregs_struct) / 8] = {0};
   trace(PTRACE_GETFPREGS, self->tid, 0, vectors);
@@ -119,10 +129,11 @@ static bool hash_state(const thread *self, buffer *hashes) {
   FILE *maps = fopen(path, "re");
   if (!maps) return false;
   bool fits = true;
-  for (pointer from, until, addresses = 0; fits && fscanf(maps, "%lx-%lx %4s%*[^\n]", &from, &until, access) == 3;) {
+  for (pointer from, until, addresses = 0;
+       fits && fscanf(maps, "%lx-%lx %4s%*[^\n]", &from, &until, access) == 3;) {
     if (access[1] != 'w') continue;
     addresses += until - from;
-    fits = addresses <= MOST_ADDRESSES && hash_mapping(self, page_map, from, until, hashes);
+    fits = addresses <= MAX_ADDRESS_SPACE && hash_mapping(self, page_map, from, until, hashes);
   }
   fclose(maps);
   return fits;
@@ -135,32 +146,38 @@ typedef struct {
   uint64_t value, increment;
 } counter;
 
-/// Finds the words that a round changes. Returns false if any of them is no counter.
+/// Finds the memory words that change during one iteration of the loop. Returns true only if all of them are
+/// counters, meaning that they grow by a small increment.
 static bool find_counters(thread *self, loop loop, buffer *counters) {
   SCOPED_BUFFER before = {0}, after = {0}, addresses = {0};
-  if (!hash_state(self, &before) || !runs_round(self, loop) || !hash_state(self, &after) || before.count != after.count) {
+  if (
+    !hash_state(self, &before) || !runs_round(self, loop) || !hash_state(self, &after)
+    || before.count != after.count) {
     return false;
   }
-  for (size_t place = 0; place < ELEMENT_COUNT(page_hash, before); place++) {
-    const page_hash *old = &ELEMENTS(page_hash, before)[place];
-    if (memcmp(old, &ELEMENTS(page_hash, after)[place], sizeof *old)) append(&addresses, &old->address, sizeof old->address);
+  for (size_t index = 0; index < ELEMENT_COUNT(page_hash, before); index++) {
+    const page_hash *old = &ELEMENTS(page_hash, before)[index];
+    if (memcmp(old, &ELEMENTS(page_hash, after)[index], sizeof *old))
+      append(&addresses, &old->address, sizeof old->address);
   }
-  if (ELEMENT_COUNT(pointer, addresses) > MOST_COUNTERS) return false;
-  for (size_t place = 0; place < ELEMENT_COUNT(pointer, addresses); place++) {
-    pointer page = ELEMENTS(pointer, addresses)[place];
+  if (ELEMENT_COUNT(pointer, addresses) > MAX_COUNTERS) return false;
+  for (size_t index = 0; index < ELEMENT_COUNT(pointer, addresses); index++) {
+    pointer page = ELEMENTS(pointer, addresses)[index];
     uint64_t old[PAGE_SIZE / 8], new[PAGE_SIZE / 8];
-    bool is_read = read_memory(self, page, old, sizeof old) && runs_round(self, loop) && read_memory(self, page, new, sizeof new);
+    bool is_read = read_memory(self, page, old, sizeof old) && runs_round(self, loop)
+      && read_memory(self, page, new, sizeof new);
     if (!is_read || !memcmp(old, new, sizeof old)) return false;
     for (size_t word = 0; word < COUNT(old); word++) {
       counter found = {page + 8 * word, 0, new[word] - old[word]};
-      if (found.increment > LARGEST_INCREMENT) return false;
+      if (found.increment > MAX_INCREMENT) return false;
       if (found.increment) append(counters, &found, sizeof found);
     }
   }
-  return ELEMENT_COUNT(counter, *counters) <= MOST_COUNTERS;
+  return ELEMENT_COUNT(counter, *counters) <= MAX_COUNTERS;
 }
 
-/// Whether a round is the same with a huge value in each counter. Afterwards the thread is as if they had had their own values.
+/// Tests whether one iteration of the loop behaves the same when each of its counters is set to a huge value.
+/// Afterward, the thread's state is as if the iteration had run with the original values.
 static bool ignores_counters(thread *self, loop loop, counter *counters, size_t count) {
   for (counter *each = counters; each < counters + count; each++) {
     read_memory(self, each->address, &each->value, sizeof each->value);
@@ -168,7 +185,8 @@ static bool ignores_counters(thread *self, loop loop, counter *counters, size_t 
   }
   int done = follow(self, loop);
   bool is_same = done == loop.length;
-  if (!is_same && !self->missed_stop) trace(PTRACE_SETREGS, self->tid, 0, (void *)&loop.steps[(done + 1) % loop.length]);
+  if (!is_same && !self->missed_stop)
+    trace(PTRACE_SETREGS, self->tid, 0, (void *)&loop.steps[(done + 1) % loop.length]);
   for (counter *each = counters; each < counters + count; each++) {
     uint64_t found = PROBE;
     read_memory(self, each->address, &found, sizeof found);
@@ -179,45 +197,52 @@ static bool ignores_counters(thread *self, loop loop, counter *counters, size_t 
   return is_same;
 }
 
-/// Returns false if the counters cannot be given values that are the same in every run.
+/// Fast-forwards the counters of a spin loop to values that do not depend on the host's speed. Returns false on
+/// failure.
 static bool advance_counters(thread *self, loop loop, counter *counters, size_t count) {
   if (!ignores_counters(self, loop, counters, count)) return false;
-  // A run on a faster machine could have passed the multiple already.
+  // A run on a faster host could have passed the multiple already.
   if ((uint32_t)counters->value > INT32_MAX) return false;
   uint64_t rounds = howmany((1ull << 32) - (uint32_t)counters->value, counters->increment);
   for (counter *each = counters; each < counters + count; each++) {
     write_memory(self, each->address, &(uint64_t){each->value + rounds * each->increment}, sizeof each->value);
   }
-  note_approximation(self, "A thread has counted the rounds in which it spun, and was made to skip billions of them.");
-  // The flags then follow from the new values too.
+  record_approximation(
+    self, "The iteration counter of a spin loop was advanced by billions to keep the run deterministic.");
+  // Run one more iteration so that the CPU flags reflect the new values.
   return runs_round(self, loop);
 }
 
 // MARK: Loops
 
-/// Returns the length of the loop, and leaves the thread where its registers are lowest; 0 if it is in no such loop.
+/// Detects a spin loop and advances the thread to a deterministic point in it: the instruction whose register state
+/// sorts lowest. Returns the number of instructions in the loop, or 0 if the thread is not spinning.
 static int find_loop(thread *self) {
   registers now;
   trace(PTRACE_GETREGS, self->tid, 0, &now);
   // The thread may have been stopped in a system call.
   if ((long)now.orig_rax >= 0 || !step(self, &now)) return 0;
   SCOPED_BUFFER steps = {0}, counters = {0};
-  int length = 0, lowest = 0, longest = (int)MIN(STEPS_FOR_A_STOP * self->computing_stops, LONGEST_LOOP);
+  int length = 0, lowest = 0, max_length = (int)MIN(STEPS_PER_STOP * self->computing_stops, MAX_LOOP_LENGTH);
   do {
     append(&steps, &now, sizeof now);
     if (compare(now, ELEMENTS(registers, steps)[lowest]) < 0) lowest = length;
-    if (++length > longest || !step(self, &now)) return 0;
+    if (++length > max_length || !step(self, &now)) return 0;
   } while (compare(now, ELEMENTS(registers, steps)[0]));
-  // The round is to begin with the lowest registers.
+  // Rotate the loop so that it starts at the lowest register state.
   void *end = extend(&steps, lowest * sizeof now);
   memcpy(end, steps.bytes, lowest * sizeof now);
   loop loop = {ELEMENTS(registers, steps) + lowest, length};
-  if (!take_steps(self, lowest, &now) || compare(now, loop.steps[0]) || !find_counters(self, loop, &counters)) return 0;
-  return !counters.count || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters)) ? length
-                                                                                                                        : 0;
+  if (!take_steps(self, lowest, &now) || compare(now, loop.steps[0]) || !find_counters(self, loop, &counters))
+    return 0;
+  return !counters.count
+      || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters))
+    ? length
+    : 0;
 }
 
-/// Returns the length of the thread's loop if another round leads to the same registers.
+/// Runs one more iteration of the thread's loop. Returns the loop's length in instructions if the registers are
+/// unchanged afterwards, and 0 otherwise.
 static int repeat_loop(thread *self) {
   registers before, after;
   trace(PTRACE_GETREGS, self->tid, 0, &before);
@@ -225,9 +250,9 @@ static int repeat_loop(thread *self) {
   return take_steps(self, self->loop_length, &after) && !compare(before, after) ? self->loop_length : 0;
 }
 
-/// Lets the thread wait if a search finds it in a loop.
+/// Calls `search` to check whether the thread is in a spin loop. If it is, blocks the thread and returns true.
 static bool wait_if_found(thread *self, int (*search)(thread *)) {
-  // The kernel would reset the program's handler of SIGTRAP if a step found that signal blocked.
+  // The kernel would reset the program's SIGTRAP handler if the signal were blocked during a single step.
   uint64_t blocked, stepping;
   trace(PTRACE_GETSIGMASK, self->tid, sizeof blocked, &blocked);
   stepping = blocked & ~SIGNAL_BIT(SIGTRAP);
@@ -242,7 +267,7 @@ static bool wait_if_found(thread *self, int (*search)(thread *)) {
 
 bool waits_in_loop(thread *self) {
   if (!wait_if_found(self, find_loop)) return false;
-  note_approximation(self, "A thread has spun on memory, and was made to wait until that changed.");
+  record_approximation(self, "A thread spun on memory and was blocked until the memory changed.");
   return true;
 }
 

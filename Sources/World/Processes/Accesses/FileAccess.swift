@@ -1,22 +1,22 @@
 import Synchronization
 
-/// Something on the host that a run depends on, as it was just before the run used it.
+/// A host resource that a run depends on, with its state just before the run accessed it.
 package enum FileAccess: Hashable, Sendable, Codable {
-  /// A path that was looked up. It need not exist. `stamp` is that of `HostFile`.
+  /// A path that was looked up, whether or not it exists, with its `HostFile.stamp`.
   case file(String, stamp: UInt64)
-  /// The same for a path that programs have no permission to use.
+  /// A path that a program looked up without having permission to access it.
   case denied(String, stamp: UInt64)
   case listing(String, names: [String])
-  /// A path that a program without isolation may have modified.
+  /// A host path that may have been modified by a program running without file system isolation.
   case write(String)
   case image(digest: String)
 }
 
-/// Collects the accesses of all machines of this process. Only commands that store results enable it.
+/// Collects the file accesses of all machines in this process. Only commands that store results enable it.
 package enum FileAccessLog {
-  /// A path as a program has used it.
+  /// A path lookup by a program, used as a cache key.
   struct Lookup: Hashable {
-    /// Equal for machines with the same files.
+    /// A hash of the machine image, equal for machines with the same files.
     let layout: Int
     let kind: UInt32
     let path: String
@@ -31,13 +31,13 @@ package enum FileAccessLog {
 
   private static let state = Mutex(State())
 
-  /// nil while the log is disabled.
+  /// The name of the scenario whose file accesses are being logged, or nil if logging is disabled.
   static var scope: String? { state.withLock { $0.scope } }
 
-  /// - Parameter scope: the name of the scenario that runs next. Each access is reported once per scope.
+  /// Enables file access logging for the scenario named `scope`. Each access is reported once per scenario.
   package static func enable(scope: String) { state.withLock { $0.scope = scope } }
 
-  /// Returns the new accesses since the last call, including those of unfinished runs.
+  /// Returns the file accesses recorded since the last call, including accesses by runs still in progress.
   package static func take() -> [FileAccess] { state.withLock { exchange(&$0.pending, with: []) } }
 
   static func add(_ access: FileAccess) {
@@ -59,12 +59,14 @@ package enum FileAccessLog {
   }
 }
 
-/// The inputs of a scenario that system calls do not reveal.
+/// The inputs of a scenario that must be declared, because tracing system calls cannot discover them.
 package struct DeclaredInputs {
   package var imageDigests: Set<String> = []
-  /// Files and directories of the host that count with everything in them, because Faultline reads them itself.
+  /// The host files and directories that Faultline reads directly, rather than through a program. Their entire
+  /// content counts as an input of the scenario.
   package var trees: Set<String> = []
-  /// Parts of `trees` that are mounted, so that only the files that programs use count.
+  /// The paths within `trees` that are mounted rather than copied. Under these paths, only the files that programs
+  /// access count as inputs.
   package var mounted: Set<String> = []
   package var untracedCommands: Set<ProcessCommand> = []
   /// The names of the environment variables that programs inherit.
@@ -74,13 +76,14 @@ package struct DeclaredInputs {
 
   package mutating func add(_ container: ContainerFiles) {
     if let image = container.image { imageDigests.insert(image.digest) }
-    trees.formUnion(container.volumes.values.filter(\.isReal).map(\.source))
+    trees.formUnion(container.volumes.values.filter(\.isHostPath).map(\.source))
     mounted.formUnion(container.entries.map(\.content))
   }
 }
 
-/// The settings of a program with such inputs.
+/// A protocol for program settings that list input files explicitly, because system call tracing cannot discover
+/// every input of a scenario.
 package protocol InputDeclaring {
-  /// One element for each kind of machine.
+  /// The declared inputs of each kind of machine.
   var declaredInputs: [DeclaredInputs] { get }
 }

@@ -2,15 +2,16 @@ import CFaultlineVirtualTime
 import FaultlineStorage
 import Foundation
 
-/// A volume of several machines. They see each other's changes at once, as containers with one page cache do.
+/// A volume shared by several machines. Each machine sees the others' changes immediately, like containers that
+/// share a page cache.
 package final class SharedVolume {
   fileprivate let name: String
-  /// Its path in the store.
+  /// The volume's path in the volume store.
   fileprivate let location: String
   package let disk: HostedDisk
-  /// Whether a program has synced one of its files.
+  /// Whether a program synced any file in the volume.
   var hasData = false
-  private var wasSpared = false
+  private var hasSkippedPowerLoss = false
   private var hasLostPower = false
 
   fileprivate init(_ source: String, _ disk: HostedDisk, at location: String) {
@@ -19,16 +20,18 @@ package final class SharedVolume {
     self.disk = disk
   }
 
-  /// Whether each loss of power so far has left it alone, although one could have changed its data.
-  fileprivate var isUntested: Bool { hasData && wasSpared && !hasLostPower }
+  /// Whether the volume's crash safety went untested. This happens if the volume had unsynced changes at a power
+  /// loss, but no power loss was ever applied to it because another machine was still using it.
+  fileprivate var isUntested: Bool { hasData && hasSkippedPowerLoss && !hasLostPower }
 
-  /// One of its machines has lost its power. Returns a sentence for each loss.
+  /// Handles a power loss on a machine that mounts the volume. Returns a description of each lost change.
   ///
-  /// - Parameter isInUse: whether another one still runs. That one may have read the unsynced changes, so they have to stay.
+  /// - Parameter isInUse: whether another machine that mounts the volume is still running. If so, the unsynced
+  ///   changes are kept, because that machine may have read them.
   package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String]
   {
     guard !isInUse else {
-      wasSpared = wasSpared || disk.hasUnsyncedChanges
+      hasSkippedPowerLoss = hasSkippedPowerLoss || disk.hasUnsyncedChanges
       return []
     }
     hasLostPower = true
@@ -40,31 +43,32 @@ package final class SharedVolume {
   }
 }
 
-/// The volumes of one run that are in no machine's root file system: shared ones, and copies of read-only ones.
+/// The volumes of a run that are stored outside the machines' root file systems: shared volumes and copies of
+/// read-only volumes.
 package final class RunVolumes {
-  /// Its disk has the volumes; nil until there is one. Unlike a directory of the host, that disk has the same size and mount options
-  /// everywhere, reuses no inode, and disappears however the run ends.
+  /// The machine whose disk stores the volumes, created on first use. Unlike a host directory, its disk behaves
+  /// identically on every host, never reuses inode numbers, and is always removed when the run ends.
   package private(set) var store: VirtualMachine?
   private var shared: [String: SharedVolume] = [:]
-  private var folders = 0
+  private var directories = 0
 
   package init() {}
 
-  package var doubts: [String] {
+  package var inconclusiveReasons: [String] {
     shared.values.filter(\.isUntested).map(\.name).sorted().map {
-      "no loss of power has reached the volume \($0), because another node that has it was running"
+      "no power loss affected the volume \($0), because another node that mounts it was running"
     }
   }
 
-  /// Gives the image the paths of these volumes in the store, and returns the shared ones. An empty one gets the files that the image has in
-  /// its place.
+  /// Sets the image's `volumePaths` and returns its shared volumes. An empty volume is populated with the image's
+  /// files at its mount point.
   ///
-  /// - Parameter model: as for `HostedDisk`.
+  /// - Parameter model: an empty file system model, or nil if the run has no power loss.
   package func attach(to image: inout MachineImage, model: FileSystem?) throws -> [SharedVolume] {
     guard let files = image.container else { return [] }
     for (path, copies) in files.readOnlyCopies.sorted(by: { $0.key < $1.key }) {
-      let (folder, location) = try makeFolder()
-      folder.restore(copies)
+      let (directory, location) = try makeDirectory()
+      directory.restore(copies)
       image.volumePaths[path] = location + "/copy"
     }
     return try files.sharedCopies.sorted { $0.key < $1.key }.map { source, copies in
@@ -73,8 +77,8 @@ package final class RunVolumes {
       for (path, use) in files.volumes where use.source == source {
         image.volumePaths[path] = volume.location
       }
-      if !copies.isEmpty, FileTree.names(in: volume.disk.folder.path).isEmpty {
-        volume.disk.folder.restore(copies)
+      if !copies.isEmpty, FileTree.names(in: volume.disk.directory.path).isEmpty {
+        volume.disk.directory.restore(copies)
         volume.disk.makeDurable()
       }
       return volume
@@ -82,18 +86,18 @@ package final class RunVolumes {
   }
 
   private func makeVolume(_ source: String, model: FileSystem?) throws -> SharedVolume {
-    let (folder, location) = try makeFolder()
-    return SharedVolume(source, HostedDisk(folder, model: model), at: location)
+    let (directory, location) = try makeDirectory()
+    return SharedVolume(source, HostedDisk(directory, model: model), at: location)
   }
 
-  private func makeFolder() throws -> (folder: NodeFolder, location: String) {
+  private func makeDirectory() throws -> (directory: NodeDirectory, location: String) {
     let store = try store ?? VirtualMachine.withoutPeers()
     self.store = store
-    folders += 1
-    let location = "\(MachineImage.workingFolder)/\(folders)"
+    directories += 1
+    let location = "\(MachineImage.workingDirectory)/\(directories)"
     let path = store.root + location
     guard mkdir(path, 0o755) == 0, chmod(path, 0o755) == 0 else { vt_fail("creating a volume") }
     if geteuid() == 0 { chown(path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
-    return (NodeFolder(path: path), location)
+    return (NodeDirectory(path: path), location)
   }
 }

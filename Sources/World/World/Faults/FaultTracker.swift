@@ -1,35 +1,36 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What the active faults make of a host. Each changes a part of it, in the order in which the faults began.
+/// The combined effect of the active faults on a host. Faults are applied in the order in which they began.
 package struct HostState: Hashable, Sendable {
-  /// Whether a fault keeps the process down, or paused.
+  /// Whether a fault keeps the process down.
   package var isDown = false
   package var isPaused = false
-  /// The time that each input takes; nil for no time.
+  /// The processing time per input; nil if processing is instantaneous.
   package var service: Distribution?
   package var disk = DiskProfile.standard
-  /// How fast the host's clocks run, and how fast the wall clock runs in addition, both in parts per million.
+  /// The drift of the monotonic and wall clocks, in parts per million. `slew` is the wall clock's additional drift.
   package var drift: Int64 = 0
   package var slew: Int64 = 0
   package var clocksAreFrozen = false
-  /// The share of the processor that other load takes, in millionths.
+  /// The CPU fraction consumed by background load, in parts per million.
   package var load: UInt64 = 0
   /// The memory that the process leaks, in bytes per second.
   package var leak: UInt64 = 0
-  /// The usage of the processor and of the memory that the process reads, in millionths; nil for the true one.
-  package var shownCPU, shownMemory: UInt64?
-  /// Of a real program: whether threads that a fault has stopped stay so, and the calls that fail.
+  /// The incorrect CPU and memory utilization that a sensor fault reports to the process, in parts per million. If
+  /// a value is nil, the process sees the actual utilization.
+  package var reportedCPU, reportedMemory: UInt64?
+  /// Whether a fault is keeping threads of a real program suspended.
   package var holdsThreads = false
   package var callErrors: [CallError] = []
-  /// Of a real server: how it is stopped; nil if it is to run.
+  /// The signal and grace period with which to stop a real server; nil if the server should keep running.
   package var stop: ServerStop?
   package var isAbsent = false
 
   package init() {}
 }
 
-/// A fault that acts at the moment, with its selectors resolved to hosts.
+/// A currently active fault, with its selectors resolved to hosts.
 package struct ActiveFault: Hashable, Sendable {
   package internal(set) var number: UInt32
   /// The index of the fault in the plan.
@@ -39,33 +40,33 @@ package struct ActiveFault: Hashable, Sendable {
   package let choiceKey: PlannedFault.ChoiceKey
   package let action: FaultAction
   package internal(set) var hosts: [NodeID]
-  /// For a fault that ends with the process: the incarnation of each host's process that it affects; `none` if the
-  /// process was down when the fault began.
+  /// For each host, the process incarnation that the fault affects, or `none` if the process was down when the
+  /// fault began. Empty unless the fault's `endsWithProcess` is true.
   var incarnations: [UInt32]
   package internal(set) var links: LinkPattern?
-  /// The number of phases that are over, for a fault with several phases.
+  /// The number of completed phases of a multi-phase fault.
   var phases: UInt32 = 0
-  /// Whether the current phase is one in which the fault does nothing, such as that in which flapping links are up.
-  var rests = false
+  /// Whether the fault is in an idle phase, such as when flapping links are up.
+  var isIdle = false
   var rolling: RollingRestart.Progress?
-  /// nil unless it is an action with steps left.
+  /// The progress of a multi-step action; nil for other faults and after the last step.
   var progress: ActionProgress?
-  /// The effects with which the fault is credited, as a set of raw values.
+  /// The kinds of effects attributed to the fault, as a bit mask with one bit for each effect's raw value.
   let effects: UInt64
 
   static let none = UInt32.max
 
   func acts(on host: NodeID, incarnation: UInt32) -> Bool {
-    guard links == nil, !rests, let place = hosts.firstIndex(of: host) else { return false }
-    return incarnations.isEmpty || incarnations[place] == incarnation
+    guard links == nil, !isIdle, let position = hosts.firstIndex(of: host) else { return false }
+    return incarnations.isEmpty || incarnations[position] == incarnation
   }
 
-  func acts(from: NodeID, to: NodeID) -> Bool { !rests && (links?.matches(from: from, to: to) ?? false) }
+  func acts(from: NodeID, to: NodeID) -> Bool { !isIdle && (links?.matches(from: from, to: to) ?? false) }
 
   func causes(_ effect: FaultRecord.Effect) -> Bool { effects >> UInt64(effect.rawValue) & 1 == 1 }
 }
 
-/// The active faults of a run, those that wait for a target, and the effects of each.
+/// Tracks a run's active and waiting faults, and the effects of each fault.
 @usableFromInline struct FaultTracker: Sendable {
   /// A fault whose selector has not found a target yet.
   struct Waiting: Hashable, Sendable {
@@ -75,15 +76,15 @@ package struct ActiveFault: Hashable, Sendable {
     let choiceKey: PlannedFault.ChoiceKey
     var action: FaultAction
     var until: Instant
-    /// A repeating fault must begin before this moment, or is dropped.
+    /// The deadline by which an occurrence of a repeating fault must begin; otherwise it is dropped.
     let expires: Instant
     var trigger: FaultRecord.Trigger?
   }
 
-  /// A fault that waits for a place in a real program.
+  /// A fault that is waiting for its trigger in a real program.
   struct Armed: Sendable {
     let fault: Waiting
-    let place: FaultPlace
+    let trigger: FaultTrigger
     let since: Instant
   }
 
@@ -92,17 +93,18 @@ package struct ActiveFault: Hashable, Sendable {
   var waiting: [Waiting] = []
   var armed: [Armed] = []
   var interrupted: [InterruptedAction] = []
-  /// No fault begins before this moment.
+  /// The time before which no new fault may begin.
   var stoppedUntil = Instant.zero
   private var nextNumber: UInt32 = 0
-  /// The last fault that was credited with an effect on a link; -1 for none. Used by the `EventTrace`.
+  /// The index of the last fault to which a link effect was attributed; -1 if there is none. Used by `EventTrace`.
   @usableFromInline var lastCredited: Int32 = -1
-  /// How often each fault has begun, including attempts without a target.
+  /// The number of times each fault began, including attempts that found no target.
   var begun: [UInt64]
   @usableFromInline var unreadClocks: ContiguousArray<UnreadClock> = []
-  /// By fault: the hosts on which it has damaged the disk, and those on which the disk budget has prevented damage.
+  /// For each fault, the hosts whose disks it damaged and the hosts that `DiskBudget` exempted from damage.
   var disks: [(damaged: Set<NodeID>, spared: Set<NodeID>)]
-  /// The hosts of real programs whose files were damaged. Nothing shows whether they have repaired them.
+  /// The hosts on which a fault corrupted a real program's files. The simulator cannot tell whether the files were
+  /// repaired.
   var damagedHosts: Set<Int> = []
 
   init(_ planned: [PlannedFault]) {
@@ -114,39 +116,40 @@ package struct ActiveFault: Hashable, Sendable {
     }
   }
 
-  /// Returns the number of a new occurrence.
+  /// Allocates a unique ID for a new fault occurrence.
   mutating func takeNumber() -> UInt32 {
     nextNumber += 1
     return nextNumber - 1
   }
 
-  /// Whether an occurrence of this fault is active, or waits for a target or a place.
+  /// Whether an occurrence of the fault is active or is waiting for a target or trigger.
   func isBusy(_ fault: Int) -> Bool {
     active.contains { $0.index == fault } || waiting.contains { $0.fault == fault }
       || armed.contains { $0.fault.fault == fault }
   }
 
-  /// Drops waiting faults that have not found a target in time, and counts them.
+  /// Drops the waiting faults for which `isOver` returns true, and records that they found no target in time.
   mutating func dropWaiting(where isOver: (Waiting) -> Bool) {
     for fault in waiting where isOver(fault) { records[fault.fault].withoutTarget += 1 }
     waiting.removeAll(where: isOver)
   }
 
-  @usableFromInline var someAct: Bool { !active.isEmpty }
-  @usableFromInline var someWait: Bool { !waiting.isEmpty }
+  @usableFromInline var hasActiveFaults: Bool { !active.isEmpty }
+  @usableFromInline var hasWaitingFaults: Bool { !waiting.isEmpty }
 
   // MARK: Links
 
-  /// Cuts or holds a link, if an active fault does so.
+  /// Updates the link's `isCut` and `isHeld` flags from the active faults.
   func cut(_ link: inout Link) {
-    (link.isCut, link.isHeld) = (false, false)
+    link.isCut = false
+    link.isHeld = false
     for each in active {
       guard let cut = each.action.fault.cut, each.acts(from: link.from, to: link.to) else { continue }
       if cut == .held { link.isHeld = true } else { link.isCut = true }
     }
   }
 
-  /// Gives a link its profile with all active changes, in the order in which the faults began.
+  /// Recomputes the link's profile by applying the active faults in the order in which they began.
   func change(_ link: inout Link, _ network: NetworkPlan) {
     let changes = active.filter { $0.action.fault.cut == nil && $0.acts(from: link.from, to: link.to) }
     link.isChanged = !changes.isEmpty
@@ -154,7 +157,8 @@ package struct ActiveFault: Hashable, Sendable {
     link.profile = profile(from: link.from, to: link.to, network)
   }
 
-  /// The profile of a link with all active changes for this `kind` of messages, or only those for all kinds.
+  /// Returns a link's profile for one message kind, with active faults applied. If `kind` is nil, kind-specific
+  /// faults are ignored.
   @usableFromInline func profile(
     from: NodeID, to: NodeID, _ network: NetworkPlan, kind: UInt8? = nil
   ) -> LinkProfile {
@@ -171,10 +175,11 @@ package struct ActiveFault: Hashable, Sendable {
   }
 }
 
-/// Accounting for the effects of faults. Some effects show only later, or never: a clock that no program reads, a lost
-/// sync that no crash reveals, and damage that the disk budget prevented.
+/// Attributes observed effects to the faults that caused them. A fault may take effect late or not at all. For
+/// example, a clock change matters only once a program reads the clock, a lost sync matters only after a crash, and
+/// the disk budget may prevent damage entirely.
 extension FaultTracker {
-  /// A clock that a fault has changed, and that the program on its host has not used since.
+  /// A clock that a fault changed and that the host's program has not used since.
   @usableFromInline typealias UnreadClock = (host: NodeID, fault: Int32, affectsTimers: Bool)
 
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, fault: Int32, count: UInt64 = 1) {
@@ -184,14 +189,14 @@ extension FaultTracker {
 
   // MARK: Hosts
 
-  /// Credits every active fault on this host that causes this effect.
+  /// Attributes `effect` to every active fault on `host` that can cause it.
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, on host: NodeID, incarnation: UInt32) {
     for each in active where each.causes(effect) && each.acts(on: host, incarnation: incarnation) {
       credit(effect, fault: Int32(each.index))
     }
   }
 
-  /// Credits every active fault that leaks memory on this host with the bytes that it leaked during `time`.
+  /// Records, for each active memory leak fault on `host`, the number of bytes that it leaked during `time`.
   @usableFromInline mutating func creditLeaks(of host: NodeID, over time: Nanoseconds) {
     for each in active where each.causes(.memoryLeaked) && each.hosts.contains(host) {
       var state = HostState()
@@ -202,8 +207,9 @@ extension FaultTracker {
 
   // MARK: Links
 
-  /// Credits the faults that affect a message on this link. Of several cuts or holds only the first is credited,
-  /// because the others change nothing then; filters and corruption are all credited.
+  /// Attributes an effect on a message to the faults that are active on the message's link. If several partitions
+  /// apply, only the first is credited, because the others make no difference. Every matching message filter or
+  /// corruption fault is credited.
   mutating func credit(_ effect: FaultRecord.Effect, from: NodeID, to: NodeID, kind: UInt8 = 0) {
     for each in active {
       let fault = each.action.fault
@@ -216,22 +222,22 @@ extension FaultTracker {
     }
   }
 
-  /// Credits every active fault that changes the behavior of this link for this kind of message. A fault that only
-  /// changes the loss rate is credited only with messages that are lost (`isLost`).
+  /// Increments the affected-message count of each active fault that changes how the link treats messages of this
+  /// kind. If a fault changes only the loss rate, its count is incremented only if `isLost` is true.
   @usableFromInline mutating func creditChanges(
     from: NodeID, to: NodeID, kind: UInt8, isLost: Bool = false, _ network: NetworkPlan
   ) {
-    let usual = network.profile(from: from, to: to)
+    let baseProfile = network.profile(from: from, to: to)
     for each in active {
       let fault = each.action.fault
       guard fault.cut == nil, fault.messageKinds >> UInt16(kind) & 1 == 1, each.acts(from: from, to: to) else {
         continue
       }
-      var changed = usual
+      var changed = baseProfile
       fault.change(&changed)
-      let loses = !changed.loss.isZero && changed.loss != usual.loss
-      changed.loss = usual.loss
-      guard isLost ? loses : changed != usual else { continue }
+      let loses = !changed.loss.isZero && changed.loss != baseProfile.loss
+      changed.loss = baseProfile.loss
+      guard isLost ? loses : changed != baseProfile else { continue }
       credit(.messagesAffected, fault: Int32(each.index))
       lastCredited = Int32(each.index)
     }
@@ -239,19 +245,20 @@ extension FaultTracker {
 
   // MARK: Disks
 
-  /// The last active fault that causes this effect on the host's disk; -1 if the plan's own settings cause it.
+  /// Returns the index of the most recent active fault that causes `effect` on the host's disk, or -1 if the disk's
+  /// base settings cause it.
   func source(of effect: FaultRecord.Effect, on host: NodeID) -> Int32 {
     active.last { $0.causes(effect) && $0.hosts.contains(host) }.map { Int32($0.index) } ?? -1
   }
 
-  /// Records that the fault has cost this host data that was durable, or had been reported as durable.
+  /// Records that the fault destroyed data on `host` that was durable or reported as durable.
   mutating func noteDamage(to host: NodeID, by fault: Int32) {
     guard fault >= 0 else { return }
     disks[Int(fault)].damaged.insert(host)
     countSparedDisks(of: fault)
   }
 
-  /// Records that the disk budget has prevented the fault from damaging this number of the host's records.
+  /// Records that the disk budget prevented the fault from damaging `records` records on `host`.
   mutating func noteSpared(_ records: Int, of host: NodeID, by fault: Int32) {
     guard fault >= 0, records > 0 else { return }
     credit(.recordsSpared, fault: fault, count: UInt64(records))
@@ -271,7 +278,8 @@ extension FaultTracker {
     unreadClocks += hosts.map { ($0, Int32(fault), affectsTimers) }
   }
 
-  /// The program on this host has taken a step. Credits the faults that changed a clock which the program now uses.
+  /// Records that a step just ran on `host`. If the step read a clock that faults have changed, attributes one
+  /// clock read to each of those faults.
   @usableFromInline mutating func noteStep(on host: NodeID, readsWall: Bool) {
     func isRead(_ clock: UnreadClock) -> Bool { clock.host == host && (readsWall || clock.affectsTimers) }
     guard unreadClocks.contains(where: isRead) else { return }
@@ -279,10 +287,11 @@ extension FaultTracker {
     unreadClocks.removeAll(where: isRead)
   }
 
-  /// The clock runs at its own rate again, but the wall clock keeps its error, so reading that still counts.
+  /// Records that a clock fault no longer affects timers. The wall clock keeps its offset, so a later read still
+  /// counts as an effect of the fault.
   mutating func endClockChange(by fault: Int) {
-    for place in unreadClocks.indices where unreadClocks[place].fault == fault {
-      unreadClocks[place].affectsTimers = false
+    for position in unreadClocks.indices where unreadClocks[position].fault == fault {
+      unreadClocks[position].affectsTimers = false
     }
   }
 }

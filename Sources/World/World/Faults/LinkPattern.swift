@@ -1,21 +1,23 @@
 import FaultlinePrimitives
 
-/// The directed links that a fault affects. One mark for each host takes less memory than one for each link.
+/// The set of directed links that a fault affects. To avoid per-link storage, each host has an integer in `marks`,
+/// and a rule matches links by comparing the integers of their two hosts.
 package struct LinkPattern: Hashable, Sendable {
   enum Rule: UInt64, Hashable, Sendable {
-    /// Links between hosts with different marks, both at least 0.
+    /// Matches links between hosts in different groups. `marks` holds each host's group number, or -1 for no group.
     case apart
-    /// Links from hosts whose mark has bit 0 to other hosts whose mark has bit 1.
+    /// Matches links from senders to receivers. In `marks`, bit 0 flags a sender and bit 1 flags a receiver.
     case directed
-    /// Links between hosts whose marks, both at least 0, are not adjacent on a circle.
+    /// Matches links between hosts that are not neighbors in a ring. `marks` holds each host's ring position, or -1
+    /// if the host is not in the ring.
     case notRingNeighbors
   }
 
   let rule: Rule
   let marks: [Int32]
-  /// The number of hosts on the circle.
+  /// The number of hosts in the ring.
   let size: Int32
-  /// If set, links between two of these hosts are not affected.
+  /// Per-host exemption flags; nil if no host is exempt. The fault does not affect links between two exempt hosts.
   var spared: ContiguousArray<Bool>?
 
   fileprivate init(_ rule: Rule, marks: [Int32], size: Int = 0) {
@@ -27,7 +29,8 @@ package struct LinkPattern: Hashable, Sendable {
   func matches(from: NodeID, to: NodeID) -> Bool {
     guard from != to else { return false }
     if let spared, spared[from.index], spared[to.index] { return false }
-    let (left, right) = (marks[from.index], marks[to.index])
+    let left = marks[from.index]
+    let right = marks[to.index]
     switch rule {
     case .apart: return left >= 0 && right >= 0 && left != right
     case .directed: return left & 1 != 0 && right & 2 != 0
@@ -44,7 +47,8 @@ package struct LinkPattern: Hashable, Sendable {
     marks.indices.filter { belongs(marks[$0]) }.map { NodeID(UInt32($0)) }
   }
 
-  /// The partition shape that selects these links, with hosts instead of selectors.
+  /// The partition shape that is equivalent to this link pattern. It names specific hosts instead of using
+  /// selectors.
   var shape: PartitionShape {
     switch rule {
     case .apart:
@@ -59,7 +63,7 @@ package struct LinkPattern: Hashable, Sendable {
 
 // MARK: - Patterns of partitions and link faults
 
-extension TargetChoice {
+extension TargetResolver {
   func pattern(_ shape: PartitionShape) -> LinkPattern? {
     switch shape {
     case .halves:
@@ -95,7 +99,7 @@ extension TargetChoice {
     return LinkPattern(.notRingNeighbors, marks: marks, size: order.count)
   }
 
-  /// `rest`: whether the nodes in no group form another group.
+  /// Returns a pattern that separates `groups`. If `rest` is true, the remaining nodes form one more group.
   private func apart(groups: [[NodeID]], rest: Bool) -> LinkPattern {
     var marks = [Int32](repeating: -1, count: processes.count)
     if rest { for node in 0..<nodes { marks[node] = Int32(groups.count) } }

@@ -1,37 +1,40 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What a link does with bytes of a real connection.
-package enum Passage: Hashable, Sendable {
+/// The outcome of sending a real connection's bytes over a simulated link.
+package enum TransmissionOutcome: Hashable, Sendable {
   case arrives(Instant)
   /// The connection is broken.
   case lost
-  /// The bytes wait until the link is no longer held.
+  /// The bytes are buffered until the partition on the link ends.
   case held
 }
 
-/// A simulation that is advanced in real time can control a real cluster: it chooses the faults and the operations as in
-/// any other run, and its owner carries them out.
+/// Lets a simulation that advances in real time control a real cluster. The simulation chooses faults and
+/// operations as in any other run, and the caller executes them.
 extension Simulation {
-  /// Gives an input to a process at once, even if it is paused. A process that is down gets nothing.
+  /// Delivers an input immediately, even to a paused process. Does nothing if the process is down.
   package mutating func inject(_ input: Input<P>, into index: Int) {
-    if isUp(index) { step(input, index, nil, mark: 0) }
+    if isUp(index) { step(input, index, nil, fingerprint: 0) }
   }
 
-  /// The program with which a process starts: 0 for the first one, or the number of a variant.
+  /// Returns the index of the program variant that a process starts with; 0 is the base program.
   package func variant(of index: Int) -> Int { processes[index].variant }
 
-  /// The current behavior of a link.
+  /// Returns a link's current profile, and whether faults are dropping or holding its messages.
   package mutating func condition(from: NodeID, to: NodeID) -> (profile: LinkProfile, isCut: Bool, isHeld: Bool) {
     let link = links.links[links.find(from: from, to: to) ?? addLink(from: from, to: to)]
     return (link.profile, link.isCut, link.isHeld)
   }
 
-  /// Decides about bytes that enter a link now, and credits the faults that affect them as it would for one message.
-  package mutating func passage(of size: Int, from: NodeID, to: NodeID) -> Passage {
+  /// Determines whether and when `size` bytes sent over a link now will arrive. The bytes count as one message in
+  /// the fault statistics.
+  package mutating func passage(of size: Int, from: NodeID, to: NodeID) -> TransmissionOutcome {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
-    let (link, ordinal) = (links.links[number], links.links[number].nextOrdinal(0))
-    let (profile, key) = (link.profile, Entities(UInt64(from.rawValue), UInt64(to.rawValue)))
+    let link = links.links[number]
+    let ordinal = links.links[number].nextOrdinal(0)
+    let profile = link.profile
+    let key = Entities(UInt64(from.rawValue), UInt64(to.rawValue))
     if link.isChanged { faults.creditChanges(from: from, to: to, kind: 0, plan.network) }
     if link.isCut || link.isHeld {
       if isUp(to.index) { faults.credit(link.isCut ? .messagesCut : .messagesHeld, from: from, to: to) }
@@ -45,11 +48,12 @@ extension Simulation {
     return .arrives((leaves ?? now) + choices.choose(.latency, key, ordinal, from: profile.latency))
   }
 
-  /// How long a new connection takes to open; nil if the attempt fails.
+  /// Returns the time to establish a new connection, or nil if the attempt fails.
   package mutating func connectionSetup(from: NodeID, to: NodeID) -> Nanoseconds? {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
     links.links[number].connectAttempts &+= 1
-    let (profile, ordinal) = (links.links[number].profile, UInt64(links.links[number].connectAttempts))
+    let profile = links.links[number].profile
+    let ordinal = UInt64(links.links[number].connectAttempts)
     let key = Entities(UInt64(from.rawValue), UInt64(to.rawValue))
     guard !choices.choose(.connectionFailure, key, ordinal, chance: profile.setupFailure) else {
       counts.connections.failed += 1

@@ -2,9 +2,9 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Samples of the metrics.
+/// Samples the metrics periodically.
 extension Simulation {
-  /// Samples every metric at each multiple of the interval up to `time`.
+  /// Samples every metric at each multiple of the sampling interval up to `time`.
   @usableFromInline mutating func sample(upTo time: Instant) {
     guard let interval = plan.telemetry.sampling, var metrics = telemetry.metrics.take() else { return }
     while nextSample <= time {
@@ -14,7 +14,7 @@ extension Simulation {
     telemetry.metrics = metrics
   }
 
-  /// All samples, with a last one for the present. Prometheus keeps times in whole milliseconds.
+  /// All metric samples, ending with one at the current time, rounded up to Prometheus's millisecond resolution.
   var sampledMetrics: SampledMetrics {
     guard var metrics = telemetry.metrics else { return SampledMetrics() }
     let end = Instant(nanoseconds: (now.nanoseconds + 999_999) / 1_000_000 * 1_000_000)
@@ -37,7 +37,8 @@ extension Simulation {
 
   private func gauges(of index: Int, at time: Instant) -> Gauges {
     var gauges = Gauges()
-    let (state, status) = (processes[index].state, processes[index].status)
+    let state = processes[index].state
+    let status = processes[index].status
     gauges.set(.processUp, to: state == .down ? 0 : 1)
     gauges.set(.processPaused, to: state == .paused ? 1 : 0)
     gauges.set(.processRestarts, to: processes[index].restarts)
@@ -47,7 +48,7 @@ extension Simulation {
     return gauges
   }
 
-  /// The counts of the whole cluster.
+  /// The cluster-wide counters.
   private var totals: Gauges {
     var totals = Gauges()
     totals.set(.clientOperations, "ok", to: operations.outcomes.ok)

@@ -1,0 +1,27 @@
+import FaultlineSystem
+import Foundation
+
+/// An exclusive `flock` that lets only one command write to a directory. The kernel releases it when the process
+/// exits.
+package final class DirectoryLock {
+  private let descriptor: Int32
+
+  /// Creates the directory if needed and acquires the lock without blocking.
+  ///
+  /// - Parameter holder: the name used for the competing command in the error message.
+  package init(_ directory: String, holder: String = "sweep") throws(ResultError) {
+    do {
+      try ConfinedPath(directory).createDirectory()
+    } catch {
+      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
+    }
+    descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    guard descriptor >= 0 else { throw .inputOutput(path: directory, String(cString: strerror(errno))) }
+    guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
+      close(descriptor)
+      throw .inputOutput(path: directory, "another \(holder) is writing to this directory")
+    }
+  }
+
+  deinit { close(descriptor) }
+}

@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# Fuzzes correct programs for about SECONDS on one core, and fails on any finding.
+# Usage: check_false_positives.sh PROGRAM SECONDS DIRECTORY
+# Running the command again resumes the hunts. For different runs, set SEED and use a new directory.
+set -euo pipefail
+program=$1 seconds=$2 out=$3 status=0
+root=$(dirname "$0")/../..
+servers=$root/scenarios/servers
+sh "$servers/crashes/build.sh"
+
+# hunt NAME SHARE SCENARIO OPTION...: SHARE is in thousandths of the total time.
+hunt() {
+  local code=0
+  mkdir -p "$out/$1"
+  "$program" hunt "${@:3}" --for "$((seconds * $2))ms" --seed "${SEED-1}" --jobs 1 --shrink 10s --out "$out/$1" >"$out/$1.txt" 2>&1 || code=$?
+  echo "$1: exit code $code,$(grep -soh '"verdict":"[a-z_]*' "$out/$1"/trials-* | cut -d '"' -f 4 | sort | uniq -c | tr -s ' \n' ' ')"
+  [ $code = 0 ] || [ $code = 2 ] || { cat "$out/$1.txt" && status=1; }
+}
+
+variable=cluster.server.environment
+hunt raft 100 "$root/Tests/Mutants/hunt.yaml"
+# Many short hunts with different settings expose more false positives than a few long ones.
+for path in "$root"/scenarios/{raft,gossip,crdt,mesh,hunt,hunt-mesh,hunt-identity,identity,field,regressions}/*.yaml; do
+  name=${path#"$root"/scenarios/}
+  name=${name%.yaml}
+  # Age-based tombstone collection is known to be unsafe during a long partition.
+  [ "$name" = crdt/collection-by-age ] || hunt "${name/\//-}" 2 "$path"
+done
+for number in {1..100}; do
+  path=$out/random-$number.yaml
+  python3 "$root/Tests/Oracles/random_scenario.py" "${SEED-1}-$number" >"$path"
+  hunt "random-$number" 3 "$path"
+done
+hunt sqlite 40 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
+for defect in $("$servers/crashes/bin/store" | cut -d ' ' -f 1); do
+  hunt "$defect" 15 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
+done
+for defect in file recovery line function; do
+  hunt "$defect" 10 "$servers/hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
+done
+exit $status
