@@ -158,7 +158,7 @@ struct MutantsTests {
       try Data("let four = 4\n".utf8).write(to: URL(fileURLWithPath: "\(directory)/Sources/Protocols/Raft/A.swift"))
       let misfit = try toy.mutants()
       #expect(misfit.status == 65)
-      #expect(misfit.errors.contains("toy.patch: patch failed: Sources/Protocols/Raft/A.swift:1; expected"))
+      #expect(misfit.errors.contains("toy.patch: patch failed: Sources/Protocols/Raft/A.swift:1; update"))
       #expect(!FileManager.default.fileExists(atPath: "\(directory)/.build/mutants"))
     }
     #expect(try Tool.run(["mutants", "--seeds", "0"], program: Tool.lab).status == 64)
