@@ -42,6 +42,7 @@ COMMANDS = {
     "sweep": ["--seeds", "1..2", "--fail-fast", "--no-report", "--jobs", "1"],
     "hunt": ["--runs", "3", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
     "crashes": [
+        "--fail-fast",
         "--from",
         "500ms",
         "--until",
@@ -58,6 +59,8 @@ COMMANDS = {
         "1",
     ],
 }
+# Reports rerun each failure several times, so only the pairwise sample writes them.
+REPORTING_COMMANDS = ("hunt", "crashes")
 BAD_INPUT = 65
 TIME_LIMIT_SECONDS = 1800
 
@@ -93,7 +96,8 @@ def pairwise(cells):
 
 
 class Matrix:
-    def __init__(self, program, directory):
+    def __init__(self, program, directory, writes_reports=False):
+        self.writes_reports = writes_reports
         self.program, self.directory = program, directory
         schema = json.loads(subprocess.check_output([program, "schema"]))["properties"]
         self.workloads = [
@@ -144,8 +148,11 @@ class Matrix:
 
     def run(self, cell):
         start = time.monotonic()
+        options = COMMANDS[cell.command]
+        if cell.command in REPORTING_COMMANDS and not self.writes_reports:
+            options = options + ["--no-report"]
         with tempfile.TemporaryDirectory() as out:
-            done = self.faultline(cell.command, cell, *COMMANDS[cell.command], "--out", out)
+            done = self.faultline(cell.command, cell, *options, "--out", out)
         return done, time.monotonic() - start
 
 
@@ -163,7 +170,7 @@ def main():
         parser.add_argument(f"--{dimension}", nargs="+", help="only these values")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        matrix = Matrix(options.program, (options.keep or pathlib.Path(temporary)).absolute())
+        matrix = Matrix(options.program, (options.keep or pathlib.Path(temporary)).absolute(), options.pairwise)
         cells = list(matrix.cells(vars(options)))
         if not cells:
             sys.exit("no cell matches")

@@ -100,7 +100,7 @@ def hunt(defect, seed, runs):
             env={**os.environ, "DEFECT": defect},
             capture_output=True,
         )
-        assert done.returncode <= 0, done.stderr
+        assert done.returncode <= 2, done.stderr
         verdicts = [
             json.loads(line)["verdict"]
             for log in pathlib.Path(directory).glob("trials-*")

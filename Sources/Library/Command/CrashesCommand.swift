@@ -68,8 +68,16 @@ struct CrashesCommand: AsyncParsableCommand {
   @Flag(help: "Count the crash points and disk states without running the trials.")
   var count = false
 
+  @Flag(help: "Stop at the first violation.")
+  var failFast = false
+
+  @Flag(help: "Only count the failures. Rerun the command without this option to shrink and report them.")
+  var noReport = false
+
   @Flag(help: "Rerun trials that already have a result in the output directory.")
   var fresh = false
+
+  private struct StoppedAtViolation: Error {}
 
   func validate() throws {
     guard (0...1_000).contains(states ?? 0) else { throw ValidationError("--states must be from 0 to 1000") }
@@ -115,7 +123,7 @@ struct CrashesCommand: AsyncParsableCommand {
     if open.count < shardTrials.count {
       Terminal.log("\(shardTrials.count - open.count) trials have a result in \(directory); --fresh reruns them.\n")
     }
-    try await perform(open, log)
+    do { try await perform(open, log) } catch is StoppedAtViolation {}
     try report(all.trials, log, in: directory)
   }
 
@@ -159,6 +167,7 @@ struct CrashesCommand: AsyncParsableCommand {
       guard let row else { throw ExitCode.interrupted }
       try log.append(row)
       progress.finishRun(row.verdict)
+      if failFast, row.verdict == .violation { throw StoppedAtViolation() }
     }
   }
 
@@ -168,13 +177,20 @@ struct CrashesCommand: AsyncParsableCommand {
       throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "this shard has no trials; use fewer shards")
     }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
-    let rest = done.count < trials.count ? "; the other shards have \(trials.count - done.count) more" : ""
+    let missing = trials.count - done.count
+    let rest = missing == 0 ? "" : failFast ? "; \(missing) were not run" : "; the other shards have \(missing) more"
     try Terminal.print(
       "Of \(HumanFormat.count(UInt64(done.count), "trial")), \(verdicts.inWords.map(\.words).joined(separator: ", "))\(rest).\n"
     )
     if case let restarts = done.reduce(0, { $0 + ($1.row.restarts ?? 0) }), restarts > 0 {
       try Terminal.print("The trials had \(HumanFormat.count(UInt64(restarts), "automatic restart")).\n")
     }
+    if !noReport { try reportCauses(done, in: directory) }
+    try log.recordInputs()
+    if let worst = verdicts.keys.min(), worst != .pass { throw ExitCode(worst.exitCode) }
+  }
+
+  private func reportCauses(_ done: [(trial: CrashTrials.Trial, row: TrialLog.Row)], in directory: String) throws {
     // If a failure also occurs without data loss, data loss is not its cause.
     let causes = Set(done.map(\.row.cause))
     let groups = Dictionary(grouping: done.filter { $0.row.verdict != .pass }) {
@@ -195,8 +211,6 @@ struct CrashesCommand: AsyncParsableCommand {
         "\n\(HumanFormat.count(UInt64(same), "trial")), such as at \(HumanFormat.moment(trial.at.nanoseconds)): \(trial.name)\n"
           + "  The run \(sentence).\n  \(Invocation.command(["run", file]))\n")
     }
-    try log.recordInputs()
-    if let worst = verdicts.keys.min(), worst != .pass { throw ExitCode(worst.exitCode) }
   }
 
   private func shortest(_ trial: CrashTrials.Trial, _ row: TrialLog.Row) throws -> (Scenario, sentence: String) {

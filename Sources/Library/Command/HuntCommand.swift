@@ -102,9 +102,8 @@ struct HuntCommand: AsyncParsableCommand {
     let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: fresh)
     let hunt = HuntState(corpus, baseline: baseline, log: log, shard: shard)
     if !engine.isSlurm, !failsBeforeFaults { try await search(hunt) }
-    if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
     let report = HuntReport(hunt, in: directory, jobs: jobs.count, shrinking: shrink.time)
-    let verdict = try report.write(junit: junit)
+    let verdict = noReport ? report.unconfirmedVerdict : try report.write(junit: junit)
     if Interruption.isRequested { throw ExitCode.interrupted }
     // A failure also stops reproducing if the program is fixed while it is shrunk.
     try log.recordInputs()
@@ -200,7 +199,13 @@ struct HuntCommand: AsyncParsableCommand {
     if independent { arguments.append("--independent") }
     if let time { arguments += ["--for", time.defaultValueDescription] }
     let share = runs.map { " --runs $(((\($0) + \(shards) - SLURM_ARRAY_TASK_ID) / \(shards)))" } ?? ""
-    let script = "#!/bin/sh\nexec \(Invocation.shell(arguments)) --shard $SLURM_ARRAY_TASK_ID/\(shards)\(share)\n"
+    // A shard that found a violation or was inconclusive is not a failed job.
+    let script = """
+      #!/bin/sh
+      \(Invocation.shell(arguments)) --shard $SLURM_ARRAY_TASK_ID/\(shards)\(share)
+      [ $? -le \(Verdict.inconclusive.exitCode) ]
+
+      """
     let count = { (part: Int) in
       TrialLog.count(in: directory, part: part, of: shards, identity: identity, system: system)
     }

@@ -43,9 +43,16 @@ struct HuntReport {
     rows = hunt.rows
   }
 
+  private var verdicts: [Verdict: Int] { Dictionary(rows.map { ($0.row.verdict, 1) }, uniquingKeysWith: +) }
+
+  /// The verdict of the hunt if its failures are not rerun.
+  var unconfirmedVerdict: Verdict {
+    if hunt.baseline.verdict == .violation || verdicts[.violation] != nil { return .violation }
+    return inconclusiveReasons(verdicts).isEmpty ? .pass : .inconclusive
+  }
+
   /// Prints the report, writes the files of the findings, and returns the verdict of the hunt.
   func write(junit: String?) throws -> Verdict {
-    let verdicts = Dictionary(rows.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let counts = rows.isEmpty ? "" : ": " + verdicts.inWords.map(\.words).joined(separator: ", ")
     try Terminal.print(
       "\(hunt.baseline.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)\(try functions())\(try mostFrequentInconclusiveReason())"

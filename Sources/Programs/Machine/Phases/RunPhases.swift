@@ -220,10 +220,14 @@ final class RunPhases {
   private func areNodesDecided(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     let now = simulation.now
     let exits = simulation.checker.processes?.exits ?? []
+    var needsBaseline = false
     let failures = context.nodes.compactMap { node in
       let check = NodeRecoveryCheck(
         host: hosts[node], exits: exits.filter { $0.process == node }, scenario: scenario, context: context,
-        baseline: { self.baseline })
+        baseline: {
+          needsBaseline = true
+          return self.baseline
+        })
       return check.failure(at: now).map { (node: node, failure: $0) }
     }
     guard failures.isEmpty || context.schedule.isOver(at: now) else { return false }
@@ -232,6 +236,11 @@ final class RunPhases {
       now - context.schedule.start < context.schedule.limit + baseline.duration
     {
       return false
+    }
+    if failures.isEmpty, needsBaseline, baseline == nil, scenario.withoutFaults != nil {
+      var failure = SettleReport.Failure(.serviceRecovers, "a node may be hung or idle")
+      failure.alternativeCause = "there is no baseline to compare with, because the run fails without faults"
+      ledger.report.failures.append(failure)
     }
     // A dead node explains the failed operations, and so comes first.
     ledger.report.failures.insert(contentsOf: failures.map(\.failure), at: 0)

@@ -92,7 +92,8 @@ struct HuntTests {
   @Test("An old failure prevents a pass until it is rerun, unless its faults are no longer allowed")
   func oldFailure() throws {
     try Tool.within { directory in
-      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: directory)
+      let search = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: directory)
+      #expect(search.status == 1)
       let early = try hunt(Self.lazy, "--runs", "0", "--set", "description=other", in: directory)
       #expect(early.status == 2 && early.output.contains("not been rerun yet"), "\(early.text)")
       let narrow = try hunt(Self.lazy, "--runs", "5", "--set", "hunt={without: [crash, power]}", in: directory)
