@@ -143,8 +143,9 @@ let protocols: [Target] = [
   target("Protocols/Replication", "CRDT Compression"),
   target("Protocols/Membership", "Primitives"),
   target("Protocols/Routing", "Primitives"),
-  target("Protocols/ControlLoop", "Primitives"),
+  target("Protocols/ControlLoop", "Primitives Telemetry"),
   target("Protocols/Policies", "ControlLoop System"),
+  target("Protocols/Healing", "Raft CRDT Policies"),
   target("Protocols/Sockets", "Primitives"),
   target("Protocols/Storage", "Primitives"),
   target("Protocols/Identity", "Primitives"),
@@ -168,13 +169,13 @@ let world: [Target] = [
 ]
 
 let programs: [Target] = [
-  program("RaftKV", "RPC Raft Compression RaftHosting"),
+  program("RaftKV", "RPC Raft Compression RaftHosting Healing"),
   program("Gossip", ""),
   program("Replica", "CRDT Replication"),
-  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting"),
+  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting Healing"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
   .target(name: module("CClients"), path: "Sources/Programs/CClients"),
-  program("Machine", "Compression Sockets Storage Processes CClients", exclude: ["Clients"]),
+  program("Machine", "Compression Sockets Storage Processes Healing CClients", exclude: ["Clients"]),
 ]
 
 let experiments: [Target] = [
@@ -255,6 +256,7 @@ let allTests: [Target] = [
   tests("Protocols/CRDT", "CRDT Replication", simulates: true),
   tests("Protocols/Membership", "Membership", simulates: true),
   tests("Protocols/ControlLoop", "ControlLoop"),
+  tests("Protocols/Healing", "Healing"),
   tests("Protocols/Routing", "Routing", simulates: true),
   tests("Protocols/Storage", "Storage"),
   tests("Workloads/Workloads", "Workloads", simulates: true),

@@ -106,7 +106,7 @@ package protocol EncodableRecord: StoredRecord {
 
 public enum StepLimits {
   /// The maximum number of message kinds per program.
-  public static let kinds = 16
+  public static let kinds = 17
   /// The maximum number of timers per process. Timers are numbered from 0.
   public static let timers = 16
   /// The maximum number of files per process. Files are numbered from 0.

@@ -17,6 +17,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
   case requestDuration, refusals, connectionsOpen, spansDropped
   case svidExpiry, svidRenewalDuration, svidsIssued, identityCallsFailed, peersRefused, identityRemedies,
     bundleSequence
+  case raftIsVoter, raftIsLeader, mapekRefusals, mapekAlerts
 
   public enum Kind: String, Sendable {
     case counter, gauge, histogram
@@ -139,6 +140,11 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .mapekActions:
       ("mapek_recovery_actions", .counter, ["action_type", "status"], "Completed remediation actions.")
     case .mapekIncidentsOpen: ("mapek_incidents_open", .gauge, [], "Open incidents.")
+    case .raftIsVoter: ("raft_is_voter", .gauge, [], "With healing: 1 if the server is a voter.")
+    case .raftIsLeader: ("raft_is_leader", .gauge, [], "With healing: 1 if the server is the leader.")
+    case .mapekRefusals:
+      ("mapek_refused_actions", .counter, ["action_type"], "Unsafe requests of a planner that were refused.")
+    case .mapekAlerts: ("mapek_alerts", .counter, ["cause"], "Incidents that were handed over to an operator.")
     case .timeToDetect:
       (
         "self_healing_mttd_seconds", .histogram, [],

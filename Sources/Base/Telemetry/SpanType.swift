@@ -11,6 +11,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
   case violation
   case request
   case renewal, identityIncident
+  case remediation
 
   /// The role of a span in a trace. The raw values match OTLP's SpanKind.
   public enum Kind: UInt8, Sendable {
@@ -139,6 +140,9 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
       Self.action("network.adaptation.degrade", "Remediation action: a node stops waiting for a dependency.")
     case .reweight:
       Self.action("network.adaptation.reweight", "Remediation action: a node shifts traffic to other upstreams.")
+    case .remediation:
+      Self.action(
+        "mape_k.remediation", "A remediation action in a consensus cluster, named by `mape_k.action_type`.")
     case .sync:
       Definition(
         "crdt.sync", kind: .client, method: "Sync", number: "crdt.sequence", host: "server.address",

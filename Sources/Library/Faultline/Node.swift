@@ -38,7 +38,7 @@ public protocol Node: Sendable {
   /// A number that increases with each leader, such as Raft's term. If two nodes have the role `leader`, the one
   /// with the higher epoch is selected.
   var epoch: UInt64 { get }
-  /// The case names of `Message`, at most 14. They let faults and statistics distinguish message kinds.
+  /// The case names of `Message`, at most 15. They let faults and statistics distinguish message kinds.
   static var messageKinds: [String] { get }
   /// The node state shown in the HTML report and by `replay`, in display order. Defaults to the stored properties.
   var shownState: [(name: String, value: String)] { get }

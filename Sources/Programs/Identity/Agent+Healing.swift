@@ -105,9 +105,6 @@ extension Agent {
     backoffUntil = .zero
   }
 
-  private static let causes = Cause.allCases.map { StaticText(keeping: $0.summary) }
-  private static let remedies = Remedy.allCases.map { StaticText(keeping: $0.word) }
-
   private func trace(_ report: Report, _ effects: inout Effects<Spire>) {
     func span(_ id: Incident.ID, _ subject: NodeID) -> SpanKey {
       SpanKey(.identityIncident, UInt64(id.rawValue), subject.rawValue)
@@ -115,9 +112,9 @@ extension Agent {
     switch report {
     case .diagnosed(let id, let cause, let subject):
       effects.report(.start(span(id, subject)))
-      effects.report(.annotate(span(id, subject), "incident.cause", .text(Self.causes[Int(cause.rawValue)])))
+      effects.report(.annotate(span(id, subject), "incident.cause", .text(cause.label)))
     case .began(_, let remedy, _, _):
-      effects.report(.add(SeriesKey(.identityRemedies, Self.remedies[Int(remedy.rawValue)])))
+      effects.report(.add(SeriesKey(.identityRemedies, remedy.label)))
     case .closed(let id, _, let subject, _): effects.report(.end(span(id, subject), .ok))
     default: break
     }

@@ -46,7 +46,7 @@ struct IssuanceChecker: Checker {
   /// The time each agent started waiting for its workload's SVID renewal.
   private var waiting: [Instant?]
   private var renewals: [(at: Instant, took: Nanoseconds)] = []
-  private var remedies = Remedy.allCases.map { _ in 0.0 }
+  private var remedies: [Remedy: Double] = [:]
 
   init(_ agents: [Agent]) {
     serials = agents.map { _ in nil }
@@ -88,7 +88,7 @@ struct IssuanceChecker: Checker {
         changes.append(Change(command: command, index: index, at: now))
       }
     } else {
-      for remedy in program.agent?.healing?.startedRemediations ?? [] { remedies[Int(remedy.rawValue)] += 1 }
+      for remedy in program.agent?.healing?.startedRemediations ?? [] { remedies[remedy, default: 0] += 1 }
       if let serial = program.agent?.persisted.workload?.svid.serial, serial > serials[process] ?? 0 {
         if let since = waiting[process].take() { renewals.append((now, now - since)) }
         serials[process] = serial
@@ -124,8 +124,8 @@ struct IssuanceChecker: Checker {
       Figures(
         .renewalTime, renewals.map { Double($0.took.count) }, unfinished: open.map { Double((end - $0).count) }),
       Figures(.revocations, [Double(changes.count(where: \.isRevocation))]),
-      Figures(.reattestations, [remedies[Int(Remedy.reattest.rawValue)]]),
-      Figures(.peerQuarantines, [remedies[Int(Remedy.quarantine.rawValue)]]),
+      Figures(.reattestations, [remedies[.reattest] ?? 0]),
+      Figures(.peerQuarantines, [remedies[.quarantine] ?? 0]),
     ]
   }
 }

@@ -30,7 +30,7 @@ final class Deployment: Sendable {
     initialRoots = RootSchedule(
       lifetime: settings.rootLifetime.wholeSeconds, backdate: settings.backdate.wholeSeconds, at: Self.start)
     var loop = LoopSettings.standard
-    loop.remedies = .identity
+    loop.system = .agent
     self.loop = Boxed(loop)
   }
 

@@ -1,3 +1,4 @@
+import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
@@ -41,7 +42,7 @@ package struct CoordinatorGroup: Sendable {
 
   /// Whether this member is the leader and has committed an entry of its own term, so that it knows all earlier
   /// decisions.
-  var decides: Bool { raft.role == .leader && raft.commit > 0 && raft.log.term(at: raft.commit) == raft.term }
+  var decides: Bool { raft.decides }
 
   // MARK: Events
 

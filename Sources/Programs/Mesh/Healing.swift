@@ -1,4 +1,5 @@
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry

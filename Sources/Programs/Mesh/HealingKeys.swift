@@ -94,7 +94,7 @@ extension HealingSettings {
       )
       .page("reference/healing.md#detectors")
       Key(
-        "policy", .policy,
+        "policy", .policy(among: PolicyCatalog.all + [.oracle]),
         "The remediation policy: `none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, or an external program.",
         get: { ($0.loop.policy, $0.command) },
         set: { healing, value in
@@ -127,8 +127,9 @@ extension HealingSettings {
         "reference/healing.md#limiting-disruption"
       )
       .otherwise("`none`").listing(storm)
-      Key("remediations", \.loop.remedies, .remedies, "The remediation actions that nodes may use.").otherwise(
-        "all")
+      Key("remediations", \.loop.remedies, .remedies(of: .mesh), "The remediation actions that nodes may use.")
+        .otherwise(
+          "all")
       Key("cooldown", \.loop.cooldown, time, "The minimum time before a remediation is repeated on the same node.")
       Key(
         "remediation_timeout", \.loop.remedyTimeout, time,
@@ -177,39 +178,6 @@ extension Format<[NodeID]> {
         return HealingSettings.spread(Int(count), over: nodes.count)
       },
       write: named.write, schema: ["anyOf": [ScenarioSchema.integer(1...25, "The number of nodes."), named.schema]])
-  }
-}
-
-extension Format<(policy: Policy, command: PolicyCommand?)> {
-  /// The format of a policy: its name, or a map that describes an external program.
-  fileprivate static var policy: Format {
-    let policies = PolicyCatalog.all + [.oracle]
-    return Format(
-      read: { field throws(ScenarioError) in
-        if field.entries != nil { return (.guarded, try PolicyCommand.keys.read(field)) }
-        let name = try field.word(of: policies.map(\.name))
-        return (policies.first { $0.name == name } ?? .guarded, nil)
-      },
-      write: { $0.command.map(PolicyCommand.keys.format.write) ?? CanonicalYAML.word($0.policy.name) },
-      schema: ["anyOf": [["enum": .words(policies.map(\.name))], PolicyCommand.keys.schema]])
-  }
-}
-
-extension Format<RemedySet> {
-  fileprivate static var remedies: Format {
-    let all = Remedy.allCases.filter(RemedySet.all.contains)
-    let names = all.map(\.word)
-    return Format(
-      read: { field throws(ScenarioError) in
-        var remedies: RemedySet = []
-        for element in try field.list("a list of remediation actions, such as [restart, failover]") {
-          let word = try element.word(of: names)
-          for remedy in all where remedy.word == word { remedies.insert(RemedySet(remedy)) }
-        }
-        return remedies
-      },
-      write: { CanonicalYAML.list(all.filter($0.contains).map(\.word)) },
-      schema: ["type": "array", "items": ["enum": .words(names)]])
   }
 }
 

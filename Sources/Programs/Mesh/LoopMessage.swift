@@ -60,7 +60,7 @@ extension LoopMessage {
       let value = try reader.word32()
       let advice: Advice? =
         switch kind {
-        case 0: UInt8(exactly: value).flatMap(Remedy.init).map(Advice.act)
+        case 0: UInt8(exactly: value).flatMap(ManagedSystem.mesh.remedies.first(numbered:)).map(Advice.act)
         case 1: .wait(time)
         case 2: .pause(time, nodes: Int(value))
         case 4: .escalate
@@ -69,10 +69,10 @@ extension LoopMessage {
       guard let advice else { throw WireError(position: position, expected: "an advisor request or response") }
       return .answer(advice, incident: incident, question: number)
     }
-    let cause: Cause = try reader.value(expected: "a cause")
+    let cause = try reader.one(of: ManagedSystem.mesh.causes)
     let subject = NodeID(try reader.word32())
     let numbers = try reader.string()
-    let remedies = numbers.compactMap(Remedy.init)
+    let remedies = numbers.compactMap(ManagedSystem.mesh.remedies.first(numbered:))
     guard !remedies.isEmpty, remedies.count == numbers.count else {
       throw WireError(position: position, expected: "an advisor request with valid remediations")
     }
@@ -190,18 +190,15 @@ extension WireReader {
   }
 
   private mutating func series() throws(WireError) -> Series {
-    Series(try value(expected: "a metric"), NodeID(try word32()))
+    Series(try one(of: ManagedSystem.mesh.metrics), NodeID(try word32()))
   }
 
   private mutating func action() throws(WireError) -> Directive.Action {
     let ticket = Ticket(try word32())
     let attempt = try byte()
-    let remedy: Remedy = try value(expected: "a mesh remediation")
-    guard RemedySet.all.contains(remedy) else {
-      throw WireError(position: position - 1, expected: "a mesh remediation")
-    }
+    let remedy = try one(of: ManagedSystem.mesh.remedies)
     var action = Directive.Action(
-      ticket, attempt: attempt, remedy, NodeID(try word32()), against: try value(expected: "a cause"))
+      ticket, attempt: attempt, remedy, NodeID(try word32()), against: try one(of: ManagedSystem.mesh.causes))
     if try flag() { action.outcome = try value(expected: "an outcome") as ActionOutcome }
     return action
   }

@@ -74,7 +74,6 @@ extension Mesh {
       }
       set(remedy, on: subject, to: true)
       isDone(&self)
-    case .renew, .reattest, .revoke: preconditionFailure("a mesh does not support identity remediations")
     case .restart where subject != id:
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)
@@ -85,6 +84,7 @@ extension Mesh {
       healing.restart = Healing.Restart(
         ticket: ticket, attempt: attempt, cause: cause, due: now + Self.drainTimeout)
       decide(Registry.Decision(id, .quarantined), nil, attempt, now, &effects)
+    default: preconditionFailure("a mesh has no remediation \(remedy)")
     }
   }
 

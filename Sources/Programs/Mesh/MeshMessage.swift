@@ -1,4 +1,5 @@
 import FaultlineCRDT
+import FaultlineHealing
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives

@@ -83,7 +83,7 @@ extension Mesh {
       case .began(_, _, _, let incident):
         strategies +=
           healing.loop(of: node).incidents.first { $0.id == incident }.map {
-            RulePlanner.remedies(for: $0.cause).count
+            ManagedSystem.mesh[$0.cause].remedies.count
           } ?? 1
       case .checked, .threshold: hasLearned = true
       default: break
@@ -157,13 +157,6 @@ extension Mesh {
   }
 }
 
-extension Cause {
-  private static let labels = allCases.map {
-    StaticText(keeping: $0.summary.split(separator: " ").joined(separator: "_"))
-  }
-  fileprivate var label: StaticText { Self.labels[Int(rawValue)] }
-}
-
 extension Remedy {
   fileprivate var traced: (span: SpanType, label: StaticText) {
     switch self {
@@ -178,7 +171,7 @@ extension Remedy {
     case .clearCache: (.clearCache, "clear_cache")
     case .degrade: (.degrade, "degrade")
     case .reweight: (.reweight, "reweight")
-    case .renew, .reattest, .revoke: preconditionFailure("a mesh does not support identity remediations")
+    default: (.remediation, label)
     }
   }
 }
@@ -198,7 +191,7 @@ extension Series {
     case .nameService: "mape_k.name_service_failures_ppm"
     case .disk: "mape_k.disk_failures_ppm"
     case .demand: "mape_k.demand"
-    case .validity, .attestation, .trust: preconditionFailure("a mesh does not support identity metrics")
+    default: preconditionFailure("a mesh has no such metric")
     }
   }
 }

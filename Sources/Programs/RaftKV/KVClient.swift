@@ -42,11 +42,17 @@ package struct KVClient: Sendable {
   private var seen: LogIndex = 0
   /// When the timer is set to fire, which is no later than the next timeout or retry.
   private var timerAt: Instant?
+  /// The known voters; nil unless the cluster heals itself.
+  private var directory: VoterDirectory?
 
   init(id: NodeID, settings: RaftKVSettings) {
     self.settings = settings
     policy = settings.calls
     leader = NodeID(id.rawValue % UInt32(settings.servers))
+    if settings.healing != nil {
+      directory = VoterDirectory(voters: settings.voters, servers: settings.servers)
+      leader = settings.voters[id.index % settings.voters.count]
+    }
     replica = leader
   }
 
@@ -58,6 +64,11 @@ package struct KVClient: Sendable {
       handle(response, from: sender.host, &context, &effects)
     case .message(.sessionOpened(let answer), let sender):
       handle(answer, from: sender.host, &context, &effects)
+    case .message(.healing(let message), _):
+      guard case .voters(let voters, let commit) = message.content else { return }
+      directory?.update(voters, commit: commit)
+      // A removed server would serve stale reads forever.
+      if !voters.contains(replica) { replica = next(after: replica) }
     case .timerFired:
       timerAt = nil
       wake(&context, &effects)
@@ -85,6 +96,11 @@ extension KVClient {
     _ request: RequestID, _ operation: KVOperation, _ context: inout StepContext, _ effects: inout Effects<RaftKV>
   ) {
     let now = context.monotonic
+    if directory?.isStale(at: now) == true {
+      for server in directory!.refresh(from: leader, at: now) {
+        effects.send(KVMessage(.listVoters), to: Endpoint(server))
+      }
+    }
     open.append(
       PendingOperation(
         request: request, operation: operation, server: leader,
@@ -248,7 +264,9 @@ extension KVClient {
     return slot < open.count && open[slot].request == request ? slot : nil
   }
 
-  func next(after server: NodeID) -> NodeID { NodeID((server.rawValue + 1) % UInt32(settings.servers)) }
+  func next(after server: NodeID) -> NodeID {
+    directory?.next(after: server) ?? NodeID((server.rawValue + 1) % UInt32(settings.servers))
+  }
 
   /// Makes sure that the timer fires no later than `at`. It may fire earlier: setting it again for each operation would
   /// cost more than an occasional unnecessary wake-up.

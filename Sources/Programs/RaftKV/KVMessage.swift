@@ -11,6 +11,7 @@ public enum KVMessage: Sendable {
   case sessionOpened(SessionResponse)
   /// The response to a message in an unsupported wire version. The header has the highest supported version.
   case versionRefused(WireHeader)
+  indirect case healing(HealingMessage)
 }
 
 /// A client's request to a server. A request that goes through the log within a session is applied at most once,
@@ -88,7 +89,7 @@ public struct SessionResponse: Hashable, Sendable {
 extension KVMessage: WireMessage {
   public static let kinds: [StaticString] =
     Message.kinds + ["ClientRequest", "ClientResponse", "OpenSession", "SessionOpened", "VersionRefused"]
-    + Message.laterKinds
+    + Message.laterKinds + ["Healing"]
 
   @inlinable
   public var kind: UInt8 {
@@ -99,6 +100,7 @@ extension KVMessage: WireMessage {
     case .openSession: 10
     case .sessionOpened: 11
     case .versionRefused: 12
+    case .healing: 16
     }
   }
 
@@ -114,6 +116,7 @@ extension KVMessage: WireMessage {
       answer.session == 0
         ? "request \(answer.requestID.rawValue) rejected"
         : "request \(answer.requestID.rawValue), session \(answer.session)"
+    case .healing(let message): message.summary
     case .versionRefused(let header): "supports versions up to \(header.highest.rawValue)"
     }
   }
@@ -125,6 +128,7 @@ extension KVMessage: WireMessage {
     case .response(let response): 1 + 12 + response.answer.wireSize
     case .openSession: 1 + 8
     case .sessionOpened: 1 + 20
+    case .healing(let message): 1 + message.wireSize
     case .versionRefused: 1 + WireHeader.wireSize
     }
   }
@@ -151,6 +155,7 @@ extension KVMessage: WireMessage {
       writer.write(answer.requestID.rawValue)
       writer.write(answer.session)
       writer.write(answer.leader.map { $0.rawValue } ?? UInt32.max)
+    case .healing(let message): message.encode(into: &writer)
     case .versionRefused(let header): header.encode(into: &writer)
     }
   }
@@ -178,10 +183,11 @@ extension KVMessage: WireMessage {
       message = .sessionOpened(
         SessionResponse(requestID: requestID, session: session, leader: leader == .max ? nil : NodeID(leader)))
     case 12: message = .versionRefused(try WireHeader.decode(from: &reader))
+    case 16: message = .healing(try HealingMessage(from: &reader))
     case let kind where Int(kind) < kinds.count:
       let header = try WireHeader.decode(from: &reader)
       message = .raft(try Message.decode(kind: kind, from: &reader, hints: header.version.hints), header)
-    default: throw WireError(position: position, expected: "a message kind from 0 to 15")
+    default: throw WireError(position: position, expected: "a message kind from 0 to 16")
     }
     try reader.end()
     return message
@@ -209,6 +215,7 @@ extension KVMessage: WireMessage {
     case .sessionOpened(let answer):
       digest.fold(answer.requestID.rawValue, answer.session)
       digest.fold(answer.leader.map { UInt64($0.rawValue) + 1 } ?? 0)
+    case .healing(let message): message.fold(into: &digest)
     case .versionRefused(let header):
       header.fold(into: &digest)
       digest.fold(9)

@@ -9,10 +9,12 @@ import FaultlineWorkloads
 package struct KVServer: Sendable {
   /// The heartbeat timer, which is the second of the three `RaftHost` timers.
   package static let heartbeatTimer = TimerID(1)
+  /// The ID of all work on client requests, which completes in order. Snapshot builds use their log index.
+  private static let requestWork = WorkID(0)
 
   let settings: RaftKVSettings
   package var raft: Raft
-  private var host = RaftHost(firstTimer: TimerID(0), slot: 0)
+  var host = RaftHost(firstTimer: TimerID(0), slot: 0)
   var versions: WireVersions
   var store: KVStore
   /// The index of the last entry applied to the store.
@@ -24,7 +26,14 @@ package struct KVServer: Sendable {
   /// Builds the snapshot that is in progress, from a copy of the store.
   var snapshotBuild: (@Sendable () -> Snapshot)?
   /// The queue of admin commands that this leader received but has not started yet.
-  private var commands: [AdminCommand] = []
+  var commands: [AdminCommand] = []
+  /// The control loop; nil if the cluster does not heal itself.
+  package var healing: Boxed<KVHealing>?
+  /// Whether the control loop takes part in the current step. Other steps do not touch it, which keeps them fast.
+  private(set) var isHealingStep = false
+  private var syncTimer = SyncTimer()
+  /// The client requests that wait for CPU time, in order.
+  private var working = Outbox<(request: KVRequest, client: Endpoint)>()
   var waiting = KVWaiting()
   var reads = KVReads()
   var trace = KVServerTrace()
@@ -46,6 +55,7 @@ package struct KVServer: Sendable {
     trace.isOn = context.telemetry
     trace.measures = context.measures
     trace.isTraced = context.isTraced
+    isHealingStep = false
     switch input {
     case .started(let recovered):
       guard recover(recovered) else {
@@ -55,6 +65,10 @@ package struct KVServer: Sendable {
       }
       raft.start(at: now, &host.actions)
       if recovered.restarts == 0, settings.initialCandidate == raft.id { raft.campaignNow(at: now, &host.actions) }
+      healing = settings.healing.map {
+        Boxed(KVHealing(id: raft.id, settings: $0, restarts: recovered.restarts, at: now))
+      }
+      healing?.value.start(raft, &context, &effects)
     case .message(.raft(let message, let header), let sender):
       guard versions.supports(header, from: sender.host) else {
         effects.send(.versionRefused(versions.refusal), to: sender)
@@ -62,7 +76,11 @@ package struct KVServer: Sendable {
       }
       if trace.isBusy { traceReceiving(message, from: sender.host, at: now, &effects) }
       raft.receive(message, from: sender.host, at: now, &host.actions)
-    case .message(.request(let request), let client): handle(request, from: client, context, &effects)
+    case .message(.request(let request), let client):
+      guard settings.requestWork == .zero else { return queue(request, from: client, &effects) }
+      handle(request, from: client, context, &effects)
+    case .message(.healing(let message), let sender):
+      healing?.value.receive(message, from: sender, &raft, &host.actions, &context, &effects)
     case .message(.openSession(let request), let client): open(request, for: client, context, &effects)
     case .message(.versionRefused(let header), let sender):
       // Handle only the first rejection: the peer also rejects all other messages that were already in flight.
@@ -72,22 +90,46 @@ package struct KVServer: Sendable {
       versions.forget(peer.host)
       connectionLost(to: peer.host, &effects)
     case .admin(let command): if let command = command as? AdminCommand { enqueue(command) }
-    case .message(.response, _), .message(.sessionOpened, _), .request, .resources, .undelivered: break
+    case .message(.response, _), .message(.sessionOpened, _), .request, .undelivered: break
+    case .resources(let reading): healing?.value.record(reading)
+    case .workDone(Self.requestWork):
+      if let (request, client) = working.popFirst() { handle(request, from: client, context, &effects) }
     case .workDone: if let build = snapshotBuild.take() { save(build(), &effects) }
+    case .timerFired(KVHealing.timer):
+      beginHealingStep()
+      healing?.value.cycle(raft, syncTime: syncTimer.read(at: now), &context, &effects)
     case .timerFired(let timer): host.timerFired(timer, &raft, at: now, &effects)
     case .writeCompleted(let token):
+      syncTimer.completed(at: now)
       raft.writeCompleted(token.rawValue, at: now, &host.actions)
       if trace.isTraced { traceCompletion(of: token, &effects) }
     case .writeFailed:
+      healing?.value.reportWriteFailure(raft, &effects)
       // The server restarts with what its disk really contains.
       effects.append(.exit("write failed"))
       return
     }
     if !commands.isEmpty { runAdminCommands(at: now, &effects) }
-    while let action = host.next(&raft, &context, &effects, record: { $0 }) {
-      perform(consume action, &context, &effects)
-    }
+    repeat {
+      while let action = host.next(&raft, &context, &effects, record: { $0 }) {
+        perform(consume action, &context, &effects)
+      }
+    } while isHealingStep && runHealing(&context, &effects)
     if trace.isBusy { traceEndOfStep(at: now, &effects) }
+  }
+
+  private mutating func beginHealingStep() {
+    if !exchange(&isHealingStep, with: true) { healing?.value.events = [] }
+  }
+
+  /// Carries out the control loop's outputs. Returns whether there were any.
+  private mutating func runHealing(_ context: inout StepContext, _ effects: inout Effects<RaftKV>) -> Bool {
+    guard healing?.value.healer.outputs.isEmpty == false else { return false }
+    while let command = healing?.value.nextCommand(&raft, &host.actions, &context, &effects) {
+      // A command that cannot start is not queued. The loop checks its safeguards again in the next cycle.
+      _ = start(command, at: context.monotonic, &effects)
+    }
+    return true
   }
 
   private mutating func connectionLost(to peer: NodeID, _ effects: inout Effects<RaftKV>) {
@@ -113,6 +155,14 @@ package struct KVServer: Sendable {
   }
 
   // MARK: Writes
+
+  private mutating func queue(_ request: KVRequest, from client: Endpoint, _ effects: inout Effects<RaftKV>) {
+    guard working.count < settings.rules.limits.entriesUncommitted else {
+      return respond(request.request, request.attempt, .outcome(KVOutcome(.overloaded)), to: client, &effects)
+    }
+    working.append((request, client))
+    effects.append(.work(Self.requestWork, Demand(time: settings.requestWork, memory: 0)))
+  }
 
   private mutating func handle(
     _ request: KVRequest, from client: Endpoint, _ context: StepContext, _ effects: inout Effects<RaftKV>
@@ -177,6 +227,10 @@ package struct KVServer: Sendable {
       let entry = raft.log[applied]
       let outcome = store.apply(entry, at: applied)
       snapshotTrigger.applied(entry)
+      if case .none = outcome, healing != nil {
+        beginHealingStep()
+        healing?.value.apply(entry, at: context.monotonic)
+      }
       while let client = waiting.next(at: applied) {
         // The entry of another leader may be committed at the index for which this client waits.
         let own = client.term == entry.term
@@ -191,62 +245,6 @@ package struct KVServer: Sendable {
     // The log has reached the end of the snapshot, which is no longer needed.
     if let restored, restored.name.lastIndex <= applied { self.restored = nil }
     takeSnapshot(&effects)
-  }
-
-  // MARK: Commands
-
-  /// Queues an admin command. Does nothing if this server is not the leader or the queue is full.
-  private mutating func enqueue(_ command: AdminCommand) {
-    guard raft.role == .leader, commands.count < 64 else { return }
-    switch command {
-    case .membership(let adding, let learning, let removing, let turning):
-      // `turning` refers to the configuration that is active now, not to the one that will be active when the command
-      // begins.
-      let leaving = turning.filter(raft.configuration.isVoter)
-      commands.append(
-        .membership(
-          adding: adding + turning.filter { !leaving.contains($0) }, learning: learning,
-          removing: removing + leaving,
-          turning: []))
-    // Queue this first, because the change that it cancels blocks all other commands.
-    case .abandon: commands.insert(command, at: 0)
-    case .transferLeadership: commands.append(command)
-    }
-  }
-
-  /// Runs the queued admin commands in order, each as soon as it can start. Drops them if the server lost
-  /// leadership.
-  private mutating func runAdminCommands(at now: Instant, _ effects: inout Effects<RaftKV>) {
-    guard raft.role == .leader else { return commands.removeAll() }
-    while let command = commands.first {
-      do {
-        switch command {
-        case .membership(let adding, let learning, let removing, _):
-          // Wait until enough voters can decode the new configuration.
-          guard majoritySupportsMembership else { return }
-          try raft.change(.become(adding: adding, learning: learning, removing: removing), &host.actions)
-        case .abandon: try raft.change(.abandon, &host.actions)
-        case .transferLeadership(let to):
-          try raft.transferLeadership(to: to.count == 1 ? to[0] : nil, at: now, &host.actions)
-        }
-        if trace.isOn { traceCommand(command, &effects) }
-      } catch let refusal as MembershipRefusal where refusal == .tooEarly || refusal == .underWay {
-        // The command cannot start yet and is retried later.
-        return
-      } catch {
-        // A command that cannot be carried out is dropped.
-      }
-      commands.removeFirst()
-    }
-  }
-
-  /// Whether a majority of the voters is known to use a wire version that supports membership changes.
-  private var majoritySupportsMembership: Bool {
-    let voters = raft.configuration.voters
-    let supportingVoters = voters.count { voter in
-      (voter == raft.id ? versions.own : versions.header(to: voter).version).hasMembership
-    }
-    return supportingVoters >= Quorum.majority(of: voters.count)
   }
 
   // MARK: Snapshots
@@ -354,7 +352,9 @@ extension KVServer {
       }
     case .examine(let snapshot): examine(snapshot)
     case .install(let snapshot): install(snapshot, &effects)
-    case .sync(let number): host.sync(WriteToken(number), &effects)
+    case .sync(let number):
+      syncTimer.started(at: context.monotonic)
+      host.sync(WriteToken(number), &effects)
     case .commit(let last): apply(upTo: last, context, &effects)
     case .readable(let ticket, let index):
       reads.confirm(upTo: ticket, at: index)

@@ -1,3 +1,4 @@
+import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRPC
@@ -60,6 +61,11 @@ public struct RaftKV: Program {
     }
   }
 
+  /// The server's control loop if it took part in the last step; otherwise nil.
+  package var activeHealing: KVHealing? {
+    boxedServer?.value.isHealingStep == true ? boxedServer?.value.healing?.value : nil
+  }
+
   /// A copy of the server state, or nil if this process is a client.
   package var server: KVServer? { boxedServer?.value }
 
@@ -105,6 +111,10 @@ public struct RaftKVSettings: Hashable, Sendable {
   public let voters: [NodeID]
   /// A server that campaigns as soon as it starts for the first time, as if a leader had asked it to take over.
   public var initialCandidate: NodeID?
+  /// The prepared settings of the control loop; nil if the cluster does not heal itself.
+  package var healing: Boxed<ClusterHealingSettings>?
+  /// The CPU time that a server needs for each client request.
+  package var requestWork = Nanoseconds.zero
 
   /// Creates the settings for a cluster.
   ///

@@ -52,6 +52,24 @@ public struct Question: Hashable, Sendable {
   public let remedies: [Remedy]
   /// The measurements of the requesting node, set by the program that runs the loop.
   public var situation = Situation()
+  /// The state of the consensus cluster that has the incident; nil in a mesh.
+  public var cluster: ClusterView? { assessment?.value.cluster }
+  /// For each of `remedies` that a safeguard of the cluster would refuse, the reason.
+  public var unsafeRemedies: [Remedy: String] { assessment?.value.unsafeRemedies ?? [:] }
+
+  private struct Assessment: Hashable, Sendable {
+    let cluster: ClusterView
+    let unsafeRemedies: [Remedy: String]
+  }
+  private var assessment: Boxed<Assessment>?
+
+  /// Returns the question with the state of a cluster, and only the remediations that are possible in it.
+  package func assessed(in cluster: ClusterView, possible: [Remedy], unsafeRemedies: [Remedy: String]) -> Question {
+    var question = Question(
+      asker: asker, incident: incident, number: number, cause: cause, subject: subject, remedies: possible)
+    question.assessment = Boxed(Assessment(cluster: cluster, unsafeRemedies: unsafeRemedies))
+    return question
+  }
 
   public init(
     asker: NodeID, incident: Incident.ID, number: UInt8, cause: Cause, subject: NodeID, remedies: [Remedy]
@@ -79,7 +97,8 @@ public enum Advice: Hashable, Sendable {
 
 extension LoopSettings {
   func needsAdvice(on remedies: [Remedy], against cause: Cause) -> Bool {
-    arrangement == .hierarchy || mayCauseStorm(remedies) || policy != .rules && cause.isFault
+    system.checksRemedies || arrangement == .hierarchy || mayCauseStorm(remedies)
+      || policy != .rules && cause.isFault
   }
 
   /// Returns how long an advisor takes to respond to `question`.

@@ -124,7 +124,7 @@ private struct AnalysisState {
   mutating func take(_ symptoms: ContiguousArray<Analyzer.Symptom>) {
     for symptom in symptoms where symptom.isConfirmed {
       let series = symptom.series
-      if let cause = series.metric.cause {
+      if let cause = settings.system[series.metric]?.cause {
         add(
           cause, series.subject, cause == .idle ? 1 : series.metric.isCondition ? 1_000_000 : severity([series]),
           [series])
@@ -194,9 +194,9 @@ private struct AnalysisState {
         reading.value > limit
       else { continue }
       let excess = reading.value - limit
-      // Latency has no upper bound: twice the limit counts as half of the highest severity.
-      let headroom = one.metric == .latency ? reading.value : 1_000_000 - limit
-      worst = max(worst, min(excess * 1_000_000 / max(headroom, 1), 1_000_000))
+      // Without an upper bound, twice the limit counts as half of the highest severity.
+      let headroom = one.metric.kind == .fraction ? 1_000_000 - limit : reading.value
+      worst = max(worst, Int64(min(Int128(excess) * 1_000_000 / Int128(max(headroom, 1)), 1_000_000)))
     }
     return worst
   }

@@ -47,7 +47,7 @@ public struct Analyzer: Hashable, Sendable {
     let series = reading.series
     switch series.metric {
     case .liveness where series.subject == analysisContext.id: return true
-    case .liveness, .validity, .attestation, .trust, .demand:
+    case _ where series.metric.isCondition:
       if reading.value > 0 {
         forget(series)
         return true
@@ -56,8 +56,8 @@ public struct Analyzer: Hashable, Sendable {
       return false
     case .cpu, .memory, .queue: guard series.subject == analysisContext.id else { return true }
     case .loss: guard series.subject != analysisContext.id else { return true }
-    case .latency, .upstream, .nameService, .disk: break
     case .ownCPU, .service: return true
+    default: break
     }
     guard let limit = settings.limit(of: reading, analysisContext.thresholds) else { return true }
     let isBreach = reading.value > limit
@@ -68,7 +68,7 @@ public struct Analyzer: Hashable, Sendable {
     // Samples with a gap between them are not consecutive.
     if reading.gap >= analysisContext.staleAfter { symptoms[index].run = 0 }
     if symptoms[index].isConfirmed {
-      let isEnd = reading.value < limit * settings.endShare / 1_000_000
+      let isEnd = reading.value < settings.end(of: limit) || reading.value == 0
       symptoms[index].run = isEnd ? symptoms[index].run + 1 : 0
       if symptoms[index].run >= settings.confirmations { symptoms.remove(at: index) }
     } else if isBreach {

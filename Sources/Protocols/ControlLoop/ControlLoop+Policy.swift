@@ -4,7 +4,7 @@ extension ControlLoop {
   mutating func consult(at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>) {
     guard exchange(&hasNewReadings, with: false) else { return }
     let active = incidents.flatMap { incident in
-      Remedy.allCases.filter(incident.isActive).map { Command($0, incident.subject) }
+      shared.value.system.remedies.filter(incident.isActive).map { Command($0, incident.subject) }
     }
     // A dead peer that is already out of service needs no further action.
     let readings = monitor.readings.filter(analysisContext(at: now).isFresh).filter {

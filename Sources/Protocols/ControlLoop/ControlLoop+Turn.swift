@@ -22,9 +22,9 @@ extension ControlLoop {
     for result in executor.advance(at: now, shared.value, &effects) { record(result, at: now, &effects) }
   }
 
-  /// Cancels all actions, withdraws all incidents and discards the readings, because the node stopped reporting.
+  /// Cancels all actions, withdraws all incidents and discards the readings, because this loop is no longer responsible.
   /// The planner keeps its remediation history, so its limits still apply if the node returns.
-  mutating func withdraw(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+  package mutating func withdraw(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     executor.cancelAll(&effects)
     while !incidents.isEmpty { end(0, isHealed: false, at: now, &effects) }
     monitor = Monitor()
@@ -71,7 +71,7 @@ extension ControlLoop {
       guard let reading = monitor.reading(of: series), let limit = shared.value.limit(of: reading, thresholds)
       else { return nil }
       // A symptom ends below `endShare` of its limit, but a later sample may lie between that and the limit.
-      let end = limit * shared.value.endShare / 1_000_000
+      let end = shared.value.end(of: limit)
       return SymptomObservation(series, reading.value, limit: isOver && reading.value < end ? end : limit)
     }
     if !observations.isEmpty { effects.append(.report(.observed(id, observations))) }
@@ -188,7 +188,7 @@ extension ControlLoop {
   mutating func end(_ index: Int, isHealed: Bool, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     if isHealed { check(index, success: true, at: now, &effects) }
     let incident = incidents.remove(at: index)
-    for remedy in Remedy.allCases where incident.inForce.contains(remedy) {
+    for remedy in shared.value.system.remedies where incident.inForce.contains(remedy) {
       let isShared = incidents.contains { $0.subject == incident.subject && $0.inForce.contains(remedy) }
       if !isShared { effects.append(.revoke(remedy, incident.subject)) }
     }

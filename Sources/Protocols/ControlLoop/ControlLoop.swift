@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The control loop of one node in a self-healing mesh: Monitor, Analyze, Plan and Execute over shared Knowledge
+/// The control loop that heals a `ManagedSystem`: Monitor, Analyze, Plan and Execute over shared Knowledge
 /// (Kephart and Chess, "The Vision of Autonomic Computing", IEEE Computer 36(1), 2003). A further phase, Verify, checks
 /// whether the service has recovered, which a completed action does not guarantee.
 ///
@@ -118,6 +118,26 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     runPhases(at: now, context, &effects)
   }
 
+  /// Responds to an `ask` effect with a remediation that the caller has checked.
+  package mutating func apply(
+    _ remedy: Remedy, to incident: Incident.ID, at now: Instant, _ effects: inout Outbox<LoopEffect>
+  ) {
+    act(incident, remedy, at: now)
+    advance(at: now, &effects)
+  }
+
+  /// Responds to an `ask` effect with no action. The loop asks again at `time`.
+  package mutating func postpone(_ incident: Incident.ID, until time: Instant) {
+    guard let index = openIncident(incident) else { return }
+    incidents[index].questions = 0
+    incidents[index].nextQuestion = time
+  }
+
+  /// Reports that an incident needs an operator. The incident stays open.
+  package mutating func handOver(_ incident: Incident.ID, _ reason: HandOver, _ effects: inout Outbox<LoopEffect>) {
+    if let index = openIncident(incident) { handOver(index, reason, &effects) }
+  }
+
   /// Restores an entry of the planner's history: a remediation that this node applied to itself before it
   /// restarted.
   public mutating func remember(_ remedy: Remedy, at moment: Instant) {
@@ -140,7 +160,9 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     closedWithoutMiss += 1
     guard closedWithoutMiss >= 20 else { return }
     closedWithoutMiss = 0
-    for metric in Metric.allCases where metric.hasThreshold { learn(metric, thresholds[metric] + 20_000, &effects) }
+    for metric in shared.value.system.metrics where metric.hasThreshold {
+      learn(metric, thresholds[metric] + 20_000, &effects)
+    }
   }
 
   private mutating func learn(_ metric: Metric, _ share: Int64, _ effects: inout Outbox<LoopEffect>) {
@@ -161,7 +183,9 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     var question = question
     question.situation = situation
     question.situation[.failures] =
-      monitor.readings.first { $0.series.subject == question.subject && $0.series.metric.cause == question.cause }?
+      monitor.readings.first {
+        $0.series.subject == question.subject && shared.value.system[$0.series.metric]?.cause == question.cause
+      }?
       .value ?? 0
     return question
   }

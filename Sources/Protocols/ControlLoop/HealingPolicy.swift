@@ -74,6 +74,8 @@ public struct NodeObservation: Hashable, Sendable {
   public let node: NodeID
   /// The node's own load and resource measurements.
   public var situation = Situation()
+  /// The state of the managed consensus cluster; nil in a mesh.
+  public var cluster: ClusterView?
   /// All current readings, including link metrics, dependency metrics and the liveness of dead peers.
   public let readings: [Reading]
   /// Whether the node is failed over or quarantined.
@@ -147,6 +149,9 @@ public struct Policy: Hashable, Sendable {
     if phases.contains(.plan) { base = planner }
     switch advice {
     case .act(let remedy) where question.remedies.contains(remedy): return advice
+    // A cluster refuses and reports a remediation that it did not offer.
+    case .act(let remedy) where question.cluster != nil && context.settings.system.remedies.contains(remedy):
+      return advice
     case .wait(let time) where time > .zero: return .wait(min(time, Distribution.longest))
     case .act(let remedy):
       throw PolicyError(
@@ -176,7 +181,7 @@ public struct Policy: Hashable, Sendable {
   private static func check(_ command: Command, at node: NodeID, _ settings: LoopSettings) throws {
     let remedy = command.remedy
     let subject = command.subject
-    guard settings.remedies.contains(remedy) else {
+    guard settings.system.remedies.contains(remedy), settings.remedies.contains(remedy) else {
       throw PolicyError("requested \(remedy.word); expected one of the scenario's `remediations`")
     }
     guard remedy.isRevocable || !command.revokes else {
@@ -188,8 +193,8 @@ public struct Policy: Hashable, Sendable {
 
   private static func check(_ diagnosis: Diagnosis, at node: NodeID, _ settings: LoopSettings) throws {
     let cause = diagnosis.cause
-    guard Cause.meshFaults.contains(cause) else {
-      throw PolicyError("diagnosed \(cause.summary); expected a fault that can occur in a mesh")
+    guard settings.system.faults.contains(cause) else {
+      throw PolicyError("diagnosed \(cause.summary); expected a fault that can occur in this system")
     }
     let isOwn = [.cpuSaturation, .runaway, .memoryPressure, .nodeDegraded, .diskPressure].contains(cause)
     try check(diagnosis.subject, of: "diagnosed \(cause.summary)", mustBe: isOwn ? node : nil, settings)

@@ -83,7 +83,7 @@ extension Question {
   /// is taken out of service only if the other nodes have capacity for its keys. Envoy's outlier detection and
   /// Kubernetes disruption budgets apply similar limits.
   public var justifiedRemedies: [Remedy] {
-    guard situation.isMeasured else { return remedies }
+    guard situation.isMeasured else { return remedies.filter { unsafeRemedies[$0] == nil } }
     return remedies.filter { remedy in
       switch remedy {
       case .restart where cause == .nodeDown: true

@@ -77,4 +77,6 @@ public enum HandOver: Hashable, Sendable {
   case limit
   /// The given number of nodes need a disruptive remediation at the same time.
   case storm(nodes: Int)
+  /// No remediation is both possible and safe, for the given reason.
+  case blocked(String)
 }

@@ -21,7 +21,7 @@ public struct LoopLimits: Hashable, Sendable {
     case .loss: loss
     case .latency: latency
     case .upstream, .nameService, .disk: dependency
-    case .ownCPU, .liveness, .service, .validity, .attestation, .trust, .demand: nil
+    default: nil
     }
   }
 }
@@ -29,6 +29,14 @@ public struct LoopLimits: Hashable, Sendable {
 /// The control loop settings, shared by all nodes of a group. Fractions are in parts per million (ppm). Unless a
 /// source is cited, a default value was carried over from an earlier self-healing system.
 public struct LoopSettings: Hashable, Sendable {
+  /// The sensors, remediations and playbook of the managed system.
+  public var system: ManagedSystem {
+    get { boxedSystem.value }
+    set { boxedSystem.value = newValue }
+  }
+  // Boxed, because the settings are often copied.
+  private var boxedSystem = Boxed(ManagedSystem.mesh)
+
   /// The interval between control loop cycles, with one setting for each health mode. While a threshold breach
   /// awaits confirmation, the interval is capped at `criticalInterval`.
   public package(set) var healthyInterval = Nanoseconds.seconds(60)
@@ -101,7 +109,7 @@ public struct LoopSettings: Hashable, Sendable {
   /// The base retry delay. The actual delay is this value times the number of failed attempts.
   public let retryWait = Nanoseconds.seconds(1)
   /// The timeout for one action, including all retries and retry delays.
-  public let actionLimit = Nanoseconds.seconds(30)
+  public package(set) var actionLimit = Nanoseconds.seconds(30)
   /// The maximum number of actions that may begin within `rateWindow`.
   public package(set) var rateLimit = 10
   public let rateWindow = Nanoseconds.seconds(60)
@@ -131,11 +139,15 @@ public struct LoopSettings: Hashable, Sendable {
   /// there are too few samples to derive one.
   public func limit(of reading: Reading, _ thresholds: Thresholds) -> Int64? {
     let metric = reading.series.metric
+    if metric.kind == .quantity { return system[metric]?.limit.map(metric.sample) }
     guard let base = limits[metric] ?? (metric == .latency ? adaptiveLimit(reading) : nil) else { return nil }
     let limit = base * thresholds[metric] / 1_000_000
     guard detector != .threshold, metric.hasThreshold, Int(reading.learned) >= baselineSamples else { return limit }
     return min(limit, detector.limit(of: reading))
   }
+
+  /// Returns the value below which a symptom with this limit clears.
+  func end(of limit: Int64) -> Int64 { Int64(Int128(limit) * Int128(endShare) / 1_000_000) }
 
   private func adaptiveLimit(_ latency: Reading) -> Int64? {
     guard Int(latency.learned) >= baselineSamples else { return nil }

@@ -1,70 +1,42 @@
 import FaultlinePrimitives
 
 /// A quantity that the control loop monitors.
-public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
-  /// This node's total CPU utilization, including other processes, in ppm.
-  case cpu
-  /// This node's CPU utilization from the program's own work, in ppm.
-  case ownCPU
-  /// This node's memory usage, in ppm of its memory limit.
-  case memory
-  /// The number of requests in progress on this node, in ppm of the admission limit.
-  case queue
-  /// Latency in ns: the request latency if the subject is this node, otherwise the round-trip time of the link to
-  /// the subject.
-  case latency
-  /// The packet loss rate on the link from a neighbor, in ppm.
-  case loss
-  /// Whether a peer is alive: 1 if it is, 0 if it is dead. The value is reported whenever it changes, so the latest
-  /// sample never becomes stale.
-  case liveness
-  /// The fraction of this node's requests that succeeded in time, in ppm. Covers both the requests that the node
-  /// made and those that it served.
-  case service
-  /// Whether this node's SVID is valid: 0 if it expired or is about to expire, otherwise 1.
-  case validity
-  /// Whether this node is attested: 0 if its identity is revoked, otherwise 1.
-  case attestation
-  /// Whether a peer is trusted: 0 if it presented a forged identity or another node's identity, otherwise 1.
-  case trust
-  /// The fraction of calls to a dependency that failed or were too slow, in ppm. For `disk`, the calls are this
-  /// node's disk syncs.
-  case upstream, nameService, disk
-  /// Whether this node is needed. The value is 0 for a spare node that is in service but no longer needed, and 1
-  /// otherwise.
-  case demand
-
-  /// Whether the metric is Boolean (1 or 0) and reported only when it changes. For such a metric, a single sample
-  /// of 0 counts as a symptom, and the sample does not expire.
-  var isCondition: Bool {
-    switch self {
-    case .liveness, .validity, .attestation, .trust, .demand: true
-    default: false
-    }
+public struct Metric: Declaration {
+  public enum Kind: Sendable {
+    /// A fraction in ppm.
+    case fraction
+    /// A duration in ns.
+    case duration
+    /// A Boolean (1 or 0) that is reported only when it changes. A single sample of 0 counts as a symptom, and does
+    /// not expire.
+    case condition
+    /// A number in millionths of the unit of its `Sensor`, which also has the limit.
+    case quantity
   }
 
-  /// The cause that a symptom of this metric directly indicates; nil if further analysis is required.
-  public var cause: Cause? {
-    switch self {
-    case .validity: .expiryNear
-    case .attestation: .revocation
-    case .trust: .trustViolation
-    case .upstream: .upstreamFailure
-    case .nameService: .nameServiceFailure
-    case .disk: .diskPressure
-    case .demand: .idle
-    default: nil
-    }
+  public let rawValue: UInt8
+  public let kind: Kind
+
+  @inlinable
+  package init(_ rawValue: UInt8, _ kind: Kind = .quantity) {
+    self.rawValue = rawValue
+    self.kind = kind
   }
+
+  var isCondition: Bool { kind == .condition }
 
   /// The maximum value of the metric. Samples are clamped to the range from 0 to this value.
   public var ceiling: Int64 {
-    switch self {
-    case .latency: 1_000_000_000_000
-    case _ where isCondition: 1
-    default: 1_000_000
+    switch kind {
+    case .fraction: 1_000_000
+    case .duration: 1_000_000_000_000
+    case .condition: 1
+    case .quantity: 1 << 62
     }
   }
+
+  /// Converts a value in the unit of a `quantity` sensor to a sample value.
+  package func sample(_ value: Double) -> Int64 { value > 0 ? Int64(min(value * 1e6, Double(ceiling))) : 0 }
 
   /// Whether the metric has an adaptive threshold. The control loop learns such a threshold over time, and a
   /// `ChangeDetector` can lower it.

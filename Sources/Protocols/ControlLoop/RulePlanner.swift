@@ -55,39 +55,6 @@ public struct RulePlanner: Planning, Hashable {
 
   public init() {}
 
-  /// Returns the remediations for a cause, mildest first.
-  public static func remedies(for cause: Cause) -> [Remedy] {
-    switch cause {
-    // No failover: it would remove capacity from a mesh that is already overloaded.
-    case .cpuSaturation: [.throttle, .scaleUp]
-    case .runaway: [.restart, .failover]
-    case .memoryPressure: [.clearCache, .restart]
-    case .linkLoss, .linkLatency: [.reroute]
-    case .nodeDegraded: [.quarantine]
-    case .nodeDown: [.failover, .restart]
-    case .recovered: [.release]
-    case .expiryNear: [.renew, .reattest]
-    case .revocation: [.reattest]
-    case .trustViolation: [.revoke, .quarantine]
-    case .upstreamFailure: [.reweight, .degrade]
-    case .nameServiceFailure: [.degrade]
-    case .diskPressure: [.degrade, .failover]
-    case .idle: [.scaleDown]
-    case .policyDecision: []
-    }
-  }
-
-  /// Returns additional remediations that help in some situations and are harmful in others. They are offered only
-  /// to policies that evaluate the situation.
-  static func riskyRemedies(for cause: Cause) -> [Remedy] {
-    switch cause {
-    case .cpuSaturation: [.failover]
-    case .runaway: [.throttle]
-    case .memoryPressure: [.throttle, .failover]
-    default: []
-    }
-  }
-
   public mutating func plan(
     _ incidents: [Incident], _ context: LoopContext, _ settings: LoopSettings, at now: Instant, _ plan: inout Plan
   ) {
@@ -129,14 +96,19 @@ public struct RulePlanner: Planning, Hashable {
   private func candidates(for incident: Incident, _ context: LoopContext, _ settings: LoopSettings) -> [Remedy] {
     // An out-of-service node returns to service regardless of the policy.
     guard settings.policy != .none || !incident.cause.isFault else { return [] }
+    let entry = settings.system[incident.cause]
+    if settings.system.checksRemedies {
+      let all = entry.remedies.filter(settings.remedies.contains)
+      return all.filter { !incident.tried.contains($0) } + all.filter(incident.tried.contains)
+    }
     let allowed = settings.remedies.subtracting(incident.refused).subtracting(
       .optional.subtracting(context.possible))
-    let all = Self.remedies(for: incident.cause).filter(allowed.contains)
+    let all = entry.remedies.filter(allowed.contains)
     let untried = all.filter { !incident.tried.contains($0) }
     let base = untried.isEmpty && incident.round + 1 < settings.rounds ? all : untried
     // A risky remediation is offered only as an alternative, never as the last remaining option.
     guard !base.isEmpty, settings.policy != .rules else { return base }
-    return base + Self.riskyRemedies(for: incident.cause).filter(allowed.subtracting(incident.tried).contains)
+    return base + entry.risky.filter(allowed.subtracting(incident.tried).contains)
   }
 
   public mutating func ended(

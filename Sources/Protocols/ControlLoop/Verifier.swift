@@ -68,12 +68,11 @@ extension Incident {
     case .recovered:
       if !context.isOutOfService { return .close }
       return isDiagnosed ? nil : .withdraw
-    case .expiryNear, .revocation, .trustViolation, .idle, .policyDecision:
-      return evidence.hasSymptom ? nil : .close
     case .cpuSaturation, .runaway, .memoryPressure, .linkLoss, .linkLatency, .nodeDegraded, .upstreamFailure,
       .nameServiceFailure, .diskPressure:
       if evidence.isClear { return isServiceRestored(evidence, context) ? .close : nil }
       return evidence.hasSymptom && !isDiagnosed ? .withdraw : nil
+    default: return evidence.hasSymptom ? nil : .close
     }
   }
 

@@ -55,12 +55,21 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     line += #","cause":"\#(question.cause.word)","subject":"\#(nodes[question.subject.index])""#
     line += #","remedies":\#(list(question.remedies.map(\.word)))"#
     line += #","justified":\#(list(question.justifiedRemedies.map(\.word)))"#
-    line +=
-      #","observation":{\#(members(of: question.situation)),"failed_calls":\#(question.situation.value(.failures))}}"#
+    if let cluster = question.cluster {
+      let reasons = question.remedies.compactMap { remedy in
+        question.unsafeRemedies[remedy].map { #""\#(remedy.word)":"\#($0)""# }
+      }
+      line += #","unsafe":{\#(reasons.joined(separator: ","))}"#
+      line += #","observation":{\#(members(of: cluster, context.settings.system))}}"#
+    } else {
+      let failures = question.situation.value(.failures)
+      line += #","observation":{\#(members(of: question.situation)),"failed_calls":\#(failures)}}"#
+    }
     let response = try exchange(line)
     let expected = #"{"remedy": "\#(question.remedies[0].word)"} or {"wait": SECONDS}"#
     guard response.map?.count == 1 else { throw invalidResponse(expected) }
-    if let word = response["remedy"] { return .act(try member(of: question.remedies, named: word, by: \.word)) }
+    let known = question.cluster == nil ? question.remedies : context.settings.system.remedies
+    if let word = response["remedy"] { return .act(try member(of: known, named: word, by: \.word)) }
     guard let wait = response["wait"], wait.text == nil, let seconds = Double(wait.description),
       (0...1e9).contains(seconds)
     else { throw invalidResponse(expected) }
@@ -71,7 +80,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     let expected = #"{"diagnoses": [{"cause": CAUSE, "subject": NODE}, …]}"#
     let response = try exchange(line("analysis", observation, &context))
     return try entries("diagnoses", of: response, keys: ["cause"], expected).map { entry in
-      let cause = try member(of: Cause.meshFaults, named: entry["cause"], by: \.word)
+      let cause = try member(of: context.settings.system.faults, named: entry["cause"], by: \.word)
       return Diagnosis(cause, try subject(of: entry, observation))
     }
   }
@@ -80,7 +89,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     let expected = #"{"actions": [{"remedy" or "revoke": REMEDY, "subject": NODE}, …]}"#
     let response = try exchange(line("loop", observation, &context))
     return try entries("actions", of: response, keys: ["remedy", "revoke"], expected).map { entry in
-      let remedy = try remedy(entry["remedy"] ?? entry["revoke"])
+      let remedy = try member(
+        of: context.settings.system.remedies, named: entry["remedy"] ?? entry["revoke"], by: \.word)
       return Command(remedy, try subject(of: entry, observation), revokes: entry["revoke"] != nil)
     }
   }
@@ -108,6 +118,19 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     Self.quantities.map { #""\#($0.key)":\#(situation.value($0.value))"# }.joined(separator: ",")
   }
 
+  private func members(of cluster: ClusterView, _ system: ManagedSystem) -> String {
+    func text(_ name: String?) -> String { name.map { "\"\($0)\"" } ?? "null" }
+    let members = cluster.members.map { member in
+      let sensors = system.sensors.map { #""\#($0.name)":\#(member[$0.metric])"# }.joined(separator: ",")
+      var json = #""\#(nodes[member.node.index])":{"role":"\#(member.role.rawValue)","zone":\#(text(member.zone))"#
+      json += #","reachable":\#(member.isReachable),"caught_up":\#(member.isCaughtUp)"#
+      return json + #","symptoms":\#(list(member.symptoms.map(\.word))),"sensors":{\#(sensors)}}"#
+    }
+    let leader = text(cluster.leader.map { nodes[$0.index] })
+    return #""size":\#(cluster.size),"leader":\#(leader),"has_quorum":\#(cluster.hasQuorum)"#
+      + #","members":{\#(members.joined(separator: ","))}"#
+  }
+
   private func line(_ type: String, _ observation: NodeObservation, _ context: inout PolicyContext) -> String {
     func byNode(_ metrics: Metric..., unit: Double = 1e6) -> String {
       let readings = observation.readings.filter {
@@ -122,6 +145,10 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
       #"{"remedy":"\#($0.remedy.word)","subject":"\#(nodes[$0.subject.index])"}"#
     }
     var line = header(type, observation.node, &context)
+    if let cluster = observation.cluster {
+      let state = members(of: cluster, context.settings.system)
+      return line + #","observation":{\#(state),"active":[\#(active.joined(separator: ","))]}}"#
+    }
     line +=
       #","observation":{\#(members(of: observation.situation)),"out_of_service":\#(observation.isOutOfService)"#
     line += #","link_loss":\#(byNode(.loss)),"link_latency":\#(byNode(.latency, unit: 1e9))"#
@@ -152,10 +179,6 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
       throw PolicyError("returned \(quoted(word?.description ?? "")); expected \(alternatives(all.map(name)))")
     }
     return member
-  }
-
-  private func remedy(_ word: Value?) throws -> Remedy {
-    try member(of: Remedy.allCases.filter(RemedySet.all.contains), named: word, by: \.word)
   }
 
   private func subject(of entry: Value, _ observation: NodeObservation) throws -> NodeID {

@@ -67,8 +67,8 @@ public enum DataLoss: UInt8, Hashable, Sendable, CaseIterable {
   /// The server lost log entries that it may have acknowledged. It grants no votes until the leader has learned of
   /// the loss and resent all committed entries.
   case entries
-  /// The term and the vote were lost. The server could contradict its earlier votes or acknowledgments, so it never
-  /// counts toward a quorum again under this ID.
+  /// The term and the vote were lost. The server could contradict its earlier votes or acknowledgments, so it does not
+  /// count toward a quorum until the leader readmits it.
   case vote
 }
 

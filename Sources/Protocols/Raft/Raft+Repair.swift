@@ -12,6 +12,20 @@ import FaultlinePrimitives
 extension Raft {
   var mayVote: Bool { state.lost == .nothing }
 
+  /// Lets a server that lost its vote recover like one that only lost entries. It counts as having voted for the leader
+  /// in the current term.
+  ///
+  /// The leader may order this only when every member has acknowledged an entry that was proposed after the loss. No
+  /// member had then entered a later term, so the lost vote cannot be in one.
+  public mutating func readmit(by sender: NodeID, term: Term, incarnation: UInt64, _ actions: inout Outbox<Action>)
+  {
+    guard state.lost == .vote, !isStoringLoss, leader == sender, term == self.term, incarnation == self.incarnation
+    else { return }
+    state = HardState(term: term, vote: sender, lost: .entries)
+    save(&actions)
+    flush(&actions)
+  }
+
   /// Advances the repair of lost entries after an AppendEntries request was processed with `result`.
   mutating func recordRepair(
     _ request: AppendEntries, _ result: AppendReply.Result, _ actions: inout Outbox<Action>

@@ -22,7 +22,7 @@ import FaultlineRPC
   /// Whether an active fault changes the link for only some message kinds.
   @usableFromInline var dependsOnKind = false
   /// The number of messages sent over this link so far, indexed by message kind.
-  @usableFromInline var ordinals = InlineArray<16, UInt32>(repeating: 0)
+  @usableFromInline var ordinals = InlineArray<17, UInt32>(repeating: 0)
   @usableFromInline var state = ConnectionState.closed
   @usableFromInline var closeReason = DropReason.reset
   /// The index of the fault that closed the last connection; -1 if no fault closed it.

@@ -67,7 +67,7 @@ import FaultlineRPC
   @usableFromInline package var setupFailure: Ratio?
   @usableFromInline package var reconnect: Backoff?
   /// A bit mask of the message kinds that the change affects; all by default.
-  @usableFromInline package var kinds: UInt16 = .max
+  @usableFromInline package var kinds: UInt32 = .max
 
   @usableFromInline package func applied(to profile: LinkProfile) -> LinkProfile {
     LinkProfile(
@@ -83,7 +83,7 @@ import FaultlineRPC
 
 extension LinkChange {
   // The synthesized initializers are internal, so other modules need this one.
-  package init(affecting kinds: UInt16 = .max) {
+  package init(affecting kinds: UInt32 = .max) {
     self.init()
     self.kinds = kinds
   }

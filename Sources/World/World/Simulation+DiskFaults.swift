@@ -186,12 +186,12 @@ extension Simulation {
   /// Whether the disk budget allows data loss on a host: a majority of the nodes must remain intact.
   mutating func mayImpair(_ index: Int) -> Bool {
     guard plan.diskBudget == .recoverable else { return true }
-    guard index < plan.nodes, !plan.sparesDisks else { return false }
+    guard index < plan.nodes, !plan.sparesDisks || plan.groupSize != nil else { return false }
     for node in 0..<plan.nodes where processes[node].disk.isImpaired && isRepaired(node) {
       processes[node].disk.isImpaired = false
     }
     let others = (0..<plan.nodes).count { $0 != index && processes[$0].disk.isImpaired }
-    return others < (plan.nodes - 1) / 2
+    return others < ((plan.groupSize ?? plan.nodes) - 1) / 2
   }
 
   private func isRepaired(_ node: Int) -> Bool {

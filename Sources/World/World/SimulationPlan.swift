@@ -35,6 +35,9 @@ import FaultlineTelemetry
   /// Whether all disks are exempt from losing durable data. This is required if cluster membership can change,
   /// because `DiskBudget` assumes a fixed majority.
   package var sparesDisks = false
+  /// The number of nodes that store the data, if a self-healing group moves between nodes but keeps its size. The disk
+  /// budget then allows damage to a minority of this number, even with `sparesDisks`.
+  package var groupSize: Int?
   @usableFromInline package var domains = FailureDomains()
   @usableFromInline package var healing = Healing.all
   /// The clock profile of each host.

@@ -1,5 +1,6 @@
 import FaultlineCRDT
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineMembership
 import FaultlineMeshProgram
 import FaultlineNode

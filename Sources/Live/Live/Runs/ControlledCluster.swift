@@ -68,6 +68,7 @@ final class ControlledCluster: @unchecked Sendable {
     controlPlan.schedule = .earliest
     controlPlan.shufflesTies = false
     controlPlan.sparesDisks = plan.sparesDisks
+    controlPlan.groupSize = plan.groupSize
     control = Simulation(controlPlan, checker: ActionCollector())
     credentials = try Credentials(local.access)
     administrator = try LiveClient(local.access)

@@ -111,7 +111,7 @@ extension HealingStudy {
   /// - Parameter spareTime: the total time that spare nodes spent in service.
   func serviceFigures(spareTime: Nanoseconds, lasting duration: Nanoseconds) -> [Figures] {
     let others = mesh.topology.nodes - (mesh.healing?.spares.count ?? 0)
-    let disruptive = Remedy.allCases.filter(\.isDisruptive).map(\.word)
+    let disruptive = ManagedSystem.mesh.remedies.filter(\.isDisruptive).map(\.word)
     let utility = mesh.utility.value(
       of: requests, timeout: mesh.timeout, spares: spareTime.seconds / max(duration.seconds, 1e-9) / Double(others),
       remedies: incidents.flatMap(\.summary.actions).count {

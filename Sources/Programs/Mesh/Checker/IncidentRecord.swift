@@ -44,6 +44,7 @@ struct IncidentRecord {
         case .harmful: "every remediation would be harmful"
         case .unanswered: "no advisor responded"
         case .limit: "\(names[subject.index]) reached its remediation limit"
+        case .blocked(let reasons): "no remediation is safe (\(reasons))"
         case .storm(let nodes): "\(nodes) nodes need remediation at once"
         }
       handedOverAt = event.at
@@ -90,7 +91,7 @@ struct IncidentRecord {
       let value = observation.value
       let limit = observation.limit
       let side = value > limit ? "above" : value < limit ? "below" : "at"
-      let name = series.metric.cause == nil ? "\(series.metric)" : "failed calls"
+      let name = ManagedSystem.mesh[series.metric].flatMap { $0.cause == nil ? $0.name : nil } ?? "failed calls"
       return "\(name)\(subjectSuffix) \(figure(value)), \(side) \(figure(limit))"
     }.joined(separator: "; ")
   }

@@ -1,5 +1,6 @@
 import FaultlineCRDT
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlinePolicies
 import FaultlinePrimitives
 

@@ -78,6 +78,21 @@ extension RaftChecker {
       """)
   }
 
+  /// Checks that a server that lost its vote had not voted for another server in a later term than the one in which it
+  /// is readmitted. The server must still recover its entries before it votes.
+  mutating func checkReadmission(_ state: HardState, _ step: Step) {
+    let (index, hash) = committed.shared(with: views[step.process].lost)
+    views[step.process].requiredRepair = .entries(index, hash: hash)
+    // A candidacy ends with the process that began it.
+    views[step.process].votes.forgetVotes(for: NodeID(UInt32(step.process)), after: state.term)
+    guard let lost = views[step.process].votes.cast.last, lost.term > state.term,
+      views[lost.candidate.index].serverStatus.term == lost.term
+    else { return }
+    record(
+      RaftInvariant.impairedAbstains, step,
+      "\(step.name) was readmitted in term \(state.term), although it had lost its vote in term \(lost.term).")
+  }
+
   private mutating func recordSent(_ vote: VoteLedger.Vote, _ step: Step) {
     guard let earlier = views[step.process].votes.recordSent(vote) else { return }
     record(

@@ -60,6 +60,9 @@ extension RaftChecker {
       discard(before: LogIndex(position), step)
     case .replace(RaftRecord.hardStateFile, .hardState(let state)):
       checkStored(state, step)
+      if state.lost == .entries, case .everything = views[step.process].requiredRepair {
+        checkReadmission(state, step)
+      }
       views[step.process].disk.replace(state)
     case .replace(RaftRecord.snapshotFile, .snapshot(let snapshot)):
       found.snapshot = snapshot

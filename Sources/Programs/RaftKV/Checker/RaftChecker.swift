@@ -162,8 +162,8 @@ struct ServerView: Sendable {
     /// The server must recover its log up to the given index, where the log must have the given hash. These entries
     /// had been durable on the server, and were already committed when the data loss was detected.
     case entries(LogIndex, hash: UInt64)
-    /// The server lost so much data that it cannot know which entries it acknowledged, so it can never be
-    /// considered repaired.
+    /// The server lost so much data that it cannot know which entries it acknowledged, so the leader must
+    /// readmit it.
     case everything
   }
 

@@ -46,5 +46,9 @@ struct VoteLedger: Sendable {
     return votes
   }
 
+  mutating func forgetVotes(for candidate: NodeID, after term: Term) {
+    cast.removeAll { $0.candidate == candidate && $0.term > term }
+  }
+
   mutating func crash() { waiting.removeAll() }
 }

@@ -187,6 +187,10 @@ extension Scenario {
   /// Whether the Raft group's members may differ from the cluster's nodes. True if the scenario sets the initial
   /// voters or contains a membership fault.
   package var changesMembership: Bool {
-    cluster.raft?.voters != nil || faults.contains { $0.actions.contains { $0.fault is MembershipCommand } }
+    cluster.raft?.voters != nil || hasMembershipCommands
+  }
+
+  var hasMembershipCommands: Bool {
+    faults.contains { $0.actions.contains { $0.fault is MembershipCommand } }
   }
 }

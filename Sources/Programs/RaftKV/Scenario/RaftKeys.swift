@@ -1,3 +1,4 @@
+import FaultlineHealing
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaft
@@ -32,6 +33,13 @@ extension RaftSettings {
         "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: a group needs a voter"),
         "The initial voters of the group. The other nodes wait until a membership change adds them."
       ).otherwise("all").page("reference/raft.md#membership")
+      Key("healing", isOn: \.heals, within: healingKeys).written { $0.heals }.otherwise("`off`")
+        .page("reference/cluster-healing.md")
+      Key(
+        "work", \.requestWork, .duration(.zero ... .seconds(60)),
+        "The CPU time that a server needs for each client request."
+      )
+      .otherwise("`100us` with a `load` fault, otherwise none")
       Key("initial_state", \.begin, .begin(nodes), "The servers' stored state at the start of the run.")
         .written { $0.begin != Begin() }.otherwise("nothing").listing(Begin.keys(nodes))
       Key(
@@ -159,6 +167,22 @@ extension RaftSettings {
       "build_time", \.snapshots!.buildTime, .duration,
       "The simulated CPU time to build a snapshot, during which the server keeps serving requests. On live nodes, the actual build time applies."
     ).written { $0.snapshots!.buildTime > .zero }
+  }
+
+  private static var healingKeys: Section<RaftSettings> {
+    var standard = RaftSettings()
+    standard.heals = true
+    return Section(
+      "Whether the cluster heals itself: `off`, `on`, or a map of settings. Nodes that are not `voters` are spares.",
+      standard
+    ) {
+      ClusterHealingSettings.keys.map { $0.within(\RaftSettings.healing!) }
+    }
+  }
+
+  private var heals: Bool {
+    get { healing != nil }
+    set { healing = newValue ? healing ?? ClusterHealingSettings() : nil }
   }
 
   private var takesSnapshots: Bool {

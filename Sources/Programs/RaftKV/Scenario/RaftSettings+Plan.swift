@@ -1,3 +1,4 @@
+import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
@@ -7,6 +8,9 @@ import FaultlineTelemetry
 import FaultlineWorld
 
 extension RaftSettings {
+  /// The default CPU time of a request in a scenario with a `load` fault, which would otherwise have no effect.
+  private static let workUnderLoad = Nanoseconds.microseconds(100)
+
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<RaftKV> {
     let servers = scenario.cluster.nodes.count
     let clients = scenario.workload?.clients ?? 0
@@ -15,6 +19,9 @@ extension RaftSettings {
     }
     var calls = scenario.workload?.calls
     calls?.deliversOnce = scenario.deliversOnce
+    let healing = preparedHealing(for: scenario.cluster).map(Boxed.init)
+    // With `identity`, a load fault slows down the identity servers, and has an effect without request work.
+    let hasLoad = scenario.identity == nil && scenario.faults.contains { $0.actions.contains { $0.fault is Load } }
     func programs(_ rules: Rules, version: WireVersion? = nil) -> [RaftKV] {
       var settings = RaftKVSettings(
         servers: servers, rules: rules, sessions: sessions,
@@ -22,6 +29,8 @@ extension RaftSettings {
         usesSessions: scenario.workload?.usesSessions ?? true, snapshots: self.snapshots(seed: seed),
         voters: voters)
       settings.initialCandidate = begin.leader
+      settings.healing = healing
+      settings.requestWork = requestWork ?? (hasLoad ? Self.workUnderLoad : .zero)
       return (0..<(servers + clients)).map { position in
         guard position < servers else { return RaftKV(client: NodeID(UInt32(position)), settings: settings) }
         settings.wireVersion = version ?? versions[position]
@@ -41,7 +50,14 @@ extension RaftSettings {
       }
     }
     plan.sparesDisks = scenario.changesMembership
+    plan.groupSize = scenario.hasMembershipCommands ? nil : healing?.value.size
     return plan
+  }
+
+  package func preparedHealing(for cluster: Scenario.Cluster) -> ClusterHealingSettings? {
+    healing?.prepared(
+      size: voters?.count ?? cluster.nodes.count, nodes: cluster.nodes,
+      zones: cluster.zones.map { ($0.name, $0.hosts) })
   }
 
   package func checker(_ scenario: Scenario, seed: UInt64) -> RaftObserver {

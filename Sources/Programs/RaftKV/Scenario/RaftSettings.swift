@@ -1,5 +1,7 @@
+import FaultlineHealing
 import FaultlineLanguage
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineScenarios
@@ -26,6 +28,10 @@ package struct RaftSettings: Hashable, Sendable {
   package var variants: [Variant] = []
   /// The initial voters of the group, in ascending order, or nil if every node is a voter.
   package var voters: [NodeID]?
+  /// The settings of the control loop; nil if the cluster does not heal itself.
+  package var healing: ClusterHealingSettings?
+  /// The CPU time of each client request; nil for the default.
+  package var requestWork: Nanoseconds?
   package var begin = Begin()
   package var election = ElectionMeasure()
 
@@ -54,7 +60,7 @@ package struct RaftSettings: Hashable, Sendable {
   }
 }
 
-extension RaftSettings: OverridableSettings, RandomizedSettings {
+extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings {
   /// Returns `.never`: final reads are unnecessary, because the checker inspects each server's log after every
   /// step.
   package func finalReads(of workload: any Workload) -> FinalReads { .never }
@@ -69,6 +75,10 @@ extension RaftSettings: OverridableSettings, RandomizedSettings {
     client: ClientDescription(
       KVRequests.functions, defaultWorkload: "register", keys: ["reads", "value_size", "sessions", "retry"]),
     measures: ownMeasures, marks: ownMarks)
+
+  package var usesResources: Bool { requestWork != .zero }
+  package var policyCommand: PolicyCommand? { healing?.command }
+  package var startsProcesses: Bool { policyCommand != nil }
 
   package var variantNames: [String] { variants.map(\.name) }
 
@@ -129,6 +139,8 @@ extension RaftSettings {
     settings.variants = variants
     settings.ownVersions = ownVersions
     settings.election = election
+    settings.healing = healing
+    if healing != nil { settings.voters = voters }
     self = settings
   }
 }

@@ -49,7 +49,7 @@ package protocol Fault: Hashable, Sendable {
   /// Whether the fault drops or holds the messages on its links; nil if it only changes the link profile.
   var cut: LinkCut? { get }
   /// A bit mask of the message kinds that the fault affects.
-  var messageKinds: UInt16 { get }
+  var messageKinds: UInt32 { get }
   /// Whether the fault stops affecting a process once that process restarts.
   var endsWithProcess: Bool { get }
   /// The effects that are attributed to the fault if they occur on its hosts while it is active.
@@ -71,7 +71,7 @@ extension Fault {
   package func change(_ link: inout LinkProfile) {}
   package var changesLast: Bool { false }
   package var cut: LinkCut? { nil }
-  package var messageKinds: UInt16 { .max }
+  package var messageKinds: UInt32 { .max }
   package var endsWithProcess: Bool { false }
   package var effects: [FaultRecord.Effect] { [] }
   package var scope: FaultScope { .program }

@@ -163,7 +163,7 @@ package struct ActiveFault: Hashable, Sendable {
     from: NodeID, to: NodeID, _ network: NetworkPlan, kind: UInt8? = nil
   ) -> LinkProfile {
     var profile = network.profile(from: from, to: to)
-    let mask: UInt16 = kind.map { 1 << UInt16($0) } ?? 0
+    let mask: UInt32 = kind.map { 1 << UInt32($0) } ?? 0
     for isLast in [false, true] {
       for each in active where each.acts(from: from, to: to) {
         let fault = each.action.fault
@@ -213,7 +213,7 @@ extension FaultTracker {
   mutating func credit(_ effect: FaultRecord.Effect, from: NodeID, to: NodeID, kind: UInt8 = 0) {
     for each in active {
       let fault = each.action.fault
-      guard each.causes(effect), fault.messageKinds >> UInt16(kind) & 1 == 1, each.acts(from: from, to: to) else {
+      guard each.causes(effect), fault.messageKinds >> UInt32(kind) & 1 == 1, each.acts(from: from, to: to) else {
         continue
       }
       credit(effect, fault: Int32(each.index))
@@ -230,7 +230,7 @@ extension FaultTracker {
     let baseProfile = network.profile(from: from, to: to)
     for each in active {
       let fault = each.action.fault
-      guard fault.cut == nil, fault.messageKinds >> UInt16(kind) & 1 == 1, each.acts(from: from, to: to) else {
+      guard fault.cut == nil, fault.messageKinds >> UInt32(kind) & 1 == 1, each.acts(from: from, to: to) else {
         continue
       }
       var changed = baseProfile

@@ -81,7 +81,7 @@ package struct LinkFault: SidedFault {
 
   package func name(_ hosts: Hosts) -> String { "link \(hosts.name(from))→\(hosts.name(to))" }
   package static var showsSettings: Bool { true }
-  package var messageKinds: UInt16 { change.kinds }
+  package var messageKinds: UInt32 { change.kinds }
 
   package var effects: [FaultRecord.Effect] {
     (change.drop != nil ? [.messagesFiltered] : []) + (change.corruption != nil ? [.messagesCorrupted] : [])
@@ -90,20 +90,20 @@ package struct LinkFault: SidedFault {
   package func change(_ link: inout LinkProfile) { link = change.applied(to: link) }
 }
 
-extension Format<UInt16> {
+extension Format<UInt32> {
   /// One or more message kind names, stored as a bit mask.
   fileprivate static func kinds(_ names: [String]) -> Format {
     Format(
       read: { field throws(ScenarioError) in
-        var mask: UInt16 = 0
+        var mask: UInt32 = 0
         for element in try field.oneOrMore(alternatives(names)) {
           let word = try element.word(of: names)
-          mask |= 1 << UInt16(names.firstIndex(of: word) ?? 0)
+          mask |= 1 << UInt32(names.firstIndex(of: word) ?? 0)
         }
         return mask
       },
       write: { mask in
-        CanonicalYAML.list(names.enumerated().filter { mask >> UInt16($0.offset) & 1 == 1 }.map(\.element))
+        CanonicalYAML.list(names.enumerated().filter { mask >> UInt32($0.offset) & 1 == 1 }.map(\.element))
       },
       schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1, "items": ["type": "string"]]]])
   }

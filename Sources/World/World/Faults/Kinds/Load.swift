@@ -71,7 +71,7 @@ extension FaultContext {
     guard !hosts.program.usesResources else { return }
     throw field.keyError(
       "nodes of '\(hosts.program.name)' use no simulated CPU time in this scenario; "
-        + "expected program: mesh, with 'work' for its requests")
+        + "expected program: raft-kv or mesh, with 'work' for its requests")
   }
 }
 

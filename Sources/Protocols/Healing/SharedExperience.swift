@@ -2,12 +2,12 @@ import FaultlineCRDT
 import FaultlineControlLoop
 import FaultlinePrimitives
 
-/// The incident and remediation statistics that the nodes of a mesh replicate as a CRDT. The same type represents
+/// The incident and remediation statistics that the nodes replicate as a CRDT. The same type represents
 /// both the full state and deltas.
 package struct SharedExperience: Sendable {
   /// The counters for remediation statistics. Each key packs a cause, a remediation and a `Count` into one integer.
   private var counts = AscendingMap<UInt64, GCounter>()
-  /// The incidents that are open anywhere in the mesh, identified by node, incarnation and incident number.
+  /// The incidents that are open on any node, identified by node, incarnation and incident number.
   package private(set) var open = ORSet<UInt64>()
   /// The number of open incidents, incremented when an incident opens and decremented when it ends.
   package private(set) var balance = PNCounter()
@@ -37,11 +37,12 @@ package struct SharedExperience: Sendable {
   }
 
   /// The statistics and thresholds that the control loop uses for diagnosis and planning.
-  package var experience: Experience {
+  package func experience(of system: ManagedSystem) -> Experience {
+    let causes = system.causes
     var experience = Experience()
     for entry in counts.entries {
-      guard let cause = Cause(rawValue: UInt8(truncatingIfNeeded: entry.key >> 16)),
-        let remedy = Remedy(rawValue: UInt8(truncatingIfNeeded: entry.key >> 8)),
+      guard let cause = causes.first(numbered: UInt8(truncatingIfNeeded: entry.key >> 16)),
+        let remedy = system.remedies.first(numbered: UInt8(truncatingIfNeeded: entry.key >> 8)),
         let count = Count(rawValue: entry.key & 0xFF)
       else { continue }
       let value = Int64(clamping: entry.value.value)
@@ -52,7 +53,9 @@ package struct SharedExperience: Sendable {
       }
     }
     for metric in thresholds.keys {
-      guard let known = Metric(rawValue: UInt8(truncatingIfNeeded: metric)), let value = thresholds[metric] else {
+      guard let known = system.metrics.first(numbered: UInt8(truncatingIfNeeded: metric)),
+        let value = thresholds[metric]
+      else {
         continue
       }
       experience.thresholds[known] = Int64(clamping: value)
@@ -128,7 +131,7 @@ package struct SharedExperience: Sendable {
     return delta
   }
 
-  /// Returns a mesh-wide incident ID that packs the low 16 bits of the node ID, the incarnation, and the low 16
+  /// Returns a cluster-wide incident ID that packs the low 16 bits of the node ID, the incarnation, and the low 16
   /// bits of the incident number.
   private static func name(_ id: Incident.ID, of replica: ReplicaID) -> UInt64 {
     replica.rawValue << 16 & 0xFFFF_FFFF_FFFF_0000 | UInt64(id.rawValue & 0xFFFF)
@@ -199,12 +202,14 @@ package struct ExperienceReplica: Sendable {
   private var clock = HybridClock()
   private var sync: DeltaSync<SharedExperience>
   private let id: NodeID
+  private let system: ManagedSystem
 
   /// The number of recent deltas to retain. A neighbor that lacks older deltas receives the full state.
   private static let kept = 64
 
   /// Creates an empty replica. Experience is not persisted, so every incarnation starts empty.
-  package init(id: NodeID, incarnation: UInt32) {
+  package init(id: NodeID, incarnation: UInt32, system: ManagedSystem = .mesh) {
+    self.system = system
     self.id = id
     sync = DeltaSync(incarnation: incarnation, capacity: Self.kept)
   }
@@ -217,7 +222,7 @@ package struct ExperienceReplica: Sendable {
     guard let delta = sharedExperience.learn(report, as: replica, at: { clock.tick(wall, replica) }) else { return }
     self.clock = clock
     sync.record(delta)
-    experience = sharedExperience.experience
+    experience = sharedExperience.experience(of: system)
   }
 
   /// Returns the next batch of updates for a neighbor, or nil if the neighbor is up to date.
@@ -241,7 +246,7 @@ package struct ExperienceReplica: Sendable {
       if let last = delta.latestTimestamp { clock.receive(last) }
       sync.record(delta, from: ReplicaID(neighbor, incarnation: parcel.incarnation))
       if let removal = sharedExperience.abandon(as: replica) { sync.record(removal) }
-      experience = sharedExperience.experience
+      experience = sharedExperience.experience(of: system)
     }
     return (parcel.number, sync.incarnation)
   }

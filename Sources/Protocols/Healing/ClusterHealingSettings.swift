@@ -1,0 +1,181 @@
+import FaultlineControlLoop
+import FaultlineLanguage
+import FaultlinePolicies
+import FaultlinePrimitives
+
+/// The settings of the control loop that heals a consensus cluster.
+package struct ClusterHealingSettings: Hashable, Sendable {
+  /// The period over which restarts and write errors are counted.
+  package static let countingWindow = Nanoseconds.seconds(60)
+
+  package var loop = LoopSettings.standard
+  /// The external program that acts as the policy; nil for an included or Swift policy.
+  package var command: PolicyCommand?
+  /// The minimum time before a remediation is repeated. It doubles with each repetition.
+  package var cooldown = Nanoseconds.seconds(10)
+  package var disabledSafeguards: [Safeguard] = []
+
+  /// The configured number of voters. Set by `prepared`.
+  package private(set) var size = 0
+  /// The zone of each node that has one. Set by `prepared`.
+  package private(set) var zones: [NodeID: String] = [:]
+  /// The nodes of each zone, followed by those without a zone. Set by `prepared`.
+  package private(set) var nodesByZone: [[NodeID]] = []
+
+  package init() {
+    loop.system = .cluster
+    loop.policy = .guarded
+    // The `cooldown` safeguard replaces the loop's own cooldown, because it must outlast a leader change.
+    loop.cooldown = .zero
+    loop.tries = 1
+    loop.remedyTimeout = .seconds(5)
+    loop.actionLimit = .seconds(60)
+    interval = .seconds(1)
+  }
+
+  /// The time between cycles.
+  package var interval: Nanoseconds {
+    get { loop.healthyInterval }
+    set {
+      loop.healthyInterval = newValue
+      loop.degradedInterval = newValue
+      loop.criticalInterval = newValue
+      loop.recoveringInterval = newValue
+    }
+  }
+
+  package func applies(_ safeguard: Safeguard) -> Bool { !disabledSafeguards.contains(safeguard) }
+
+  /// Returns the settings for one run. All loops of the run share one process of an external policy.
+  ///
+  /// - Parameter nodes: the node names, by node index.
+  package func prepared(size: Int, nodes: [String], zones: [(name: String, nodes: [NodeID])]) -> Self {
+    var settings = self
+    settings.size = size
+    settings.loop.nodes = nodes.count
+    for zone in zones {
+      for node in zone.nodes { settings.zones[node] = zone.name }
+    }
+    let unassigned = nodes.indices.map { NodeID(UInt32($0)) }.filter { settings.zones[$0] == nil }
+    settings.nodesByZone = zones.map(\.nodes) + [unassigned]
+    if let command {
+      settings.loop.policy = Policy(ExternalPolicy(command, nodes: nodes), phases: command.replaces)
+    }
+    return settings
+  }
+
+  /// The scenario keys. A section that declares more sensors or remediations must put its keys first.
+  @KeyList<Self>
+  package static var keys: [Key<Self>] {
+    let time = Format<Nanoseconds>.duration(.milliseconds(10) ... .seconds(86_400))
+    Key("interval", \.interval, time, "How often the loop probes the members and runs a cycle.")
+    Key(
+      "thresholds", \.loop.system.sensors, { .thresholds(of: $0?.loop.system ?? .cluster) },
+      "For each sensor, the value above which it indicates a fault, or `off`. For example: `{silence: 30s}`."
+    ).otherwise("those of the sensors").page("reference/cluster-healing.md#sensors")
+    Key(
+      "playbook", \.loop.system.playbook, { .playbook(of: $0?.loop.system ?? .cluster) },
+      "For each cause, the remediations to try in order. For example: `{member_down: [restart, replace]}`."
+    ).otherwise("the default playbook").page("reference/cluster-healing.md#sensors")
+    Key(
+      "remediations", \.loop.remedies, { .remedies(of: $0?.loop.system ?? .cluster) },
+      "The remediation actions that the loop may use."
+    ).otherwise("all").written { $0.loop.remedies != .all }
+    Key(
+      "disable_safeguards", \.disabledSafeguards, .safeguards,
+      "The safety checks to skip, in order to reproduce the mistakes of other loops."
+    ).page("reference/cluster-healing.md#safeguards")
+    Key(
+      "policy", .policy(among: PolicyCatalog.all.filter { $0 != .whatIf }),
+      "The remediation policy: `none`, `rules`, `guarded`, `experience`, or an external program.",
+      get: { ($0.loop.policy, $0.command) },
+      set: { healing, value in
+        healing.loop.policy = value.policy
+        healing.command = value.command
+      }
+    ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
+    Key(
+      "decision_latency", \.loop.thinkingTime, .duration(.zero ... .seconds(86_400)),
+      "The virtual time that each policy decision takes, rounded up to whole cycles.")
+    Key(
+      "cooldown", \.cooldown, time,
+      "The minimum time before a remediation is repeated. It doubles with each repetition.")
+    Key("action_timeout", \.loop.actionLimit, time, "How long a remediation may run before it counts as failed.")
+    Key(
+      "remediation_timeout", \.loop.remedyTimeout, time,
+      "How long to wait for a completed remediation to take effect before trying the next.")
+  }
+}
+
+extension Sensor {
+  /// The format of this sensor's threshold: a duration or a number, or `off`.
+  package var threshold: Format<Double?> {
+    let isDuration = unit == "s"
+    return Format<Double>(
+      read: { field throws(ScenarioError) in
+        if isDuration { return try Format<Nanoseconds>.duration(.zero ... .seconds(86_400)).read(field).seconds }
+        let expected = "a number from 0 to 1e12, or off"
+        guard let value = Double(try field.text(expected)), (0...1e12).contains(value) else {
+          throw field.mismatch(expected: expected)
+        }
+        return value
+      },
+      write: { isDuration ? Units.text(Nanoseconds(Int64(($0 * 1e9).rounded()))) : "\($0)" },
+      schema: ["type": ["string", "number"]]
+    ).orNil("off")
+  }
+}
+
+extension Format<[Sensor]> {
+  fileprivate static func thresholds(of system: ManagedSystem) -> Format {
+    Section("The thresholds of the sensors.", system.sensors) {
+      system.sensors.enumerated().filter { $0.element.cause != nil }.map { index, sensor in
+        Key<[Sensor]>(sensor.name, \.[index].limit, sensor.threshold, "The threshold of this sensor.")
+          .written { $0[index] != ManagedSystem.cluster[sensor.metric] }
+      }
+    }.openFormat
+  }
+}
+
+extension Format<[ManagedSystem.Entry]> {
+  fileprivate static func playbook(of system: ManagedSystem) -> Format {
+    let remedies = Format<[Remedy]>.list(of: system.remedies, "remediation actions") { $0.word }
+    return Section("The remediations for each cause.", system.playbook) {
+      system.playbook.enumerated().map { index, entry in
+        Key<[ManagedSystem.Entry]>(
+          entry.cause.word, \.[index].remedies, remedies, "The remediations to try in order."
+        )
+        .written { $0[index] != ManagedSystem.cluster[entry.cause] }
+      }
+    }.openFormat
+  }
+}
+
+extension Format<[Safeguard]> {
+  fileprivate static var safeguards: Format { .list(of: Safeguard.allCases, "safeguards") { $0.rawValue } }
+}
+
+extension Section {
+  /// The format of this section, with a schema that also accepts the names that a scenario declares.
+  fileprivate var openFormat: Format<Settings> {
+    Format(read: format.read, write: format.write, schema: ["type": "object"])
+  }
+}
+
+extension Format {
+  fileprivate static func list<Element: Hashable & Sendable>(
+    of all: [Element], _ plural: String, name: @escaping @Sendable (Element) -> String
+  ) -> Format where Value == [Element] {
+    Format(
+      read: { field throws(ScenarioError) in
+        var chosen: [Element] = []
+        for element in try field.list("a list of \(plural)") {
+          let word = try element.word(of: all.map(name))
+          chosen += all.filter { name($0) == word && !chosen.contains($0) }
+        }
+        return chosen
+      },
+      write: { CanonicalYAML.list($0.map(name)) },
+      schema: ["type": "array", "items": ["enum": .words(all.map(name))]])
+  }
+}

@@ -1,0 +1,154 @@
+import FaultlineControlLoop
+import FaultlinePrimitives
+
+/// A check that keeps a remediation from harming a cluster. The checks apply to every policy.
+package enum Safeguard: String, Sendable, CaseIterable {
+  /// Nothing is changed without a quorum, and no voter is stopped or removed if the others would not be a quorum.
+  case quorum
+  /// The cluster never has fewer voters than configured.
+  case minimumSize = "minimum_size"
+  /// Replacements spread the voters over the zones, and never give a majority to one zone.
+  case zones
+  /// A silent voter gets more time if another voter has just restarted.
+  case rollingRestart = "rolling_restart"
+  /// A member that is catching up is not restarted, and a learner is promoted only when it has caught up.
+  case catchUp = "catch_up"
+  /// Only a healthy node becomes the leader or a voter.
+  case healthyTarget = "healthy_target"
+  /// If most voters have the same symptom, they are not restarted or replaced for it.
+  case commonCause = "common_cause"
+  /// Repeated remediations back off exponentially.
+  case cooldown
+}
+
+/// The reason why a remediation cannot start.
+enum Obstacle: Equatable {
+  /// The remediation does not apply, so it is not offered to the policy.
+  case impossible(String)
+  case unsafe(String)
+  /// The remediation is unsafe for a limited time, so no operator is needed.
+  case premature(String)
+
+  var reason: String {
+    switch self {
+    case .impossible(let reason), .unsafe(let reason), .premature(let reason): reason
+    }
+  }
+
+  var isImpossible: Bool { if case .impossible = self { true } else { false } }
+  var isPremature: Bool { if case .premature = self { true } else { false } }
+}
+
+/// Decides whether a remediation is safe in the current state of a cluster, and which node it should move to.
+struct Safeguards {
+  typealias Member = ClusterView.Member
+
+  /// During a rolling restart, a voter may be silent for this multiple of the `silence` threshold.
+  private static let rollingRestartFactor = 3.0
+
+  let view: ClusterView
+  let monitor: ClusterMonitor
+  let history: DecisionHistory
+  let settings: ClusterHealingSettings
+  let now: Instant
+
+  /// Returns the reason why the remediation cannot start now; nil if it can.
+  func obstacle(to remedy: Remedy, on node: NodeID, against cause: Cause) -> Obstacle? {
+    guard let subject = view[node], subject.role != .spare else { return .impossible("the node is not a member") }
+    if let reason = impossibility(of: remedy, on: subject) { return .impossible(reason) }
+    if let reason = danger(of: remedy, to: node) { return .unsafe(reason) }
+    if settings.applies(.commonCause), remedy.isDisruptive || remedy == .replace,
+      view.voters.count(where: { $0.symptoms.contains(cause) }) * 2 > view.voters.count
+    {
+      return .unsafe("most voters have the same symptom")
+    }
+    return reasonToWait(with: remedy, on: subject).map(Obstacle.premature)
+  }
+
+  private func impossibility(of remedy: Remedy, on subject: Member) -> String? {
+    guard settings.loop.remedies.contains(remedy) else { return "the scenario does not allow it" }
+    let isLeader = subject.node == view.leader
+    switch remedy {
+    case .transferLeadership where !isLeader: return "the node is not the leader"
+    case .transferLeadership where successor == nil: return "no healthy voter can take over"
+    case .replace where isLeader, .remove where isLeader, .rebuild where isLeader: return "the node is the leader"
+    case .replace where subject.role != .voter: return "the node is not a voter"
+    case .replace where view.voters.count > view.size: return nil
+    case .addVoter where view.voters.count >= view.size: return "no voter is missing"
+    case .replace, .addVoter:
+      return spare(replacing: remedy == .replace ? subject.node : nil) == nil
+        ? "no suitable spare is available" : nil
+    default: return nil
+    }
+  }
+
+  /// Returns how the remediation would endanger the quorum or the size of the cluster; nil if it would not.
+  func danger(of remedy: Remedy, to node: NodeID) -> String? {
+    let voters = view.voters
+    if settings.applies(.quorum), !view.hasQuorum, remedy != .renewIdentity { return "there is no quorum" }
+    guard view[node]?.role == .voter else { return nil }
+    if remedy == .remove, settings.applies(.minimumSize), voters.count <= view.size {
+      return "the cluster would have fewer than \(view.size) voters"
+    }
+    guard settings.applies(.quorum), remedy == .remove || remedy.isDisruptive else { return nil }
+    // A voter that has lost its data is not part of any quorum.
+    if remedy == .rebuild, view[node]?.symptoms.contains(.damagedDisk) == true { return nil }
+    let remaining = voters.count { $0.node != node && $0.canVote }
+    let total = remedy == .remove ? voters.count - 1 : voters.count
+    return remaining * 2 > total ? nil : "the other voters would not be a quorum"
+  }
+
+  private func reasonToWait(with remedy: Remedy, on subject: Member) -> String? {
+    if view.isChanging { return "a membership change is in progress" }
+    if settings.applies(.rollingRestart), isInRollingRestart(subject) { return "a rolling restart is in progress" }
+    if settings.applies(.catchUp), remedy == .restart, subject.isCatchingUp { return "the node is catching up" }
+    guard settings.applies(.cooldown), ![.replace, .remove, .addVoter].contains(remedy) else { return nil }
+    let isCoolingDown = history.isCoolingDown(remedy, on: subject.node, cooldown: settings.cooldown, at: now)
+    return isCoolingDown ? "it was tried recently" : nil
+  }
+
+  private func isInRollingRestart(_ subject: Member) -> Bool {
+    let silence = subject[.silence]
+    guard let limit = settings.loop.system[.silence]?.limit, silence > 0 else { return false }
+    guard silence < limit * Self.rollingRestartFactor else { return false }
+    return view.voters.contains { voter in
+      guard voter.node != subject.node, let restart = monitor.lastRestart(of: voter.node) else { return false }
+      return (now - restart).seconds < silence + limit * Self.rollingRestartFactor
+    }
+  }
+
+  // MARK: Targets
+
+  /// The voter that should take over as the leader.
+  var successor: NodeID? {
+    let others = view.voters.filter { $0.node != view.leader }
+    guard settings.applies(.healthyTarget) else { return others.first?.node }
+    func rank(_ member: Member) -> (Double, Double) { (member[.unreachablePeers], member[.roundTrip]) }
+    return others.filter { $0.isHealthy && $0.canVote && $0.isCaughtUp }.min { rank($0) < rank($1) }?.node
+  }
+
+  /// Returns the node that should become a voter. Prefers a learner, which may be left over from the plan of a
+  /// failed leader, then the emptiest zone, then a node that has not failed recently.
+  func spare(replacing leaving: NodeID?) -> NodeID? {
+    let staying = view.voters.filter { $0.node != leaving }
+    func neighbors(_ member: Member) -> Int {
+      settings.applies(.zones) && member.zone != nil ? staying.count { $0.zone == member.zone } : 0
+    }
+    func rank(_ member: Member) -> (Int, Int, Instant) {
+      (member.role == .learner ? 0 : 1, neighbors(member), history.lastFailure(of: member.node))
+    }
+    let candidates = view.members.filter { member in
+      guard member.role != .voter, isEligible(member) else { return false }
+      guard let leaving, view[leaving]?.zone != member.zone, neighbors(member) > 0 else { return true }
+      return (neighbors(member) + 1) * 2 <= view.size
+    }
+    return candidates.min { rank($0) < rank($1) }?.node
+  }
+
+  /// Returns whether a spare or learner may become a voter. A new learner has time to start and to catch up.
+  func isEligible(_ member: Member) -> Bool {
+    guard settings.applies(.healthyTarget) else { return true }
+    guard member.role == .learner else { return member.isHealthy }
+    return member.symptoms.allSatisfy { $0 == .memberLagging && member.isCatchingUp }
+  }
+}
