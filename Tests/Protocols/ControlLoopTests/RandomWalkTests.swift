@@ -105,7 +105,7 @@ private struct Walk {
     if draws.chance(1) { context.isOutOfService.toggle() }
     if draws.chance(1) { context.outOfService = draws.chance(50) ? [n(1), n(3)] : [] }
     if draws.chance(1) { loop.forget(series[Int(draws.draw(below: UInt64(series.count)))]) }
-    if draws.chance(1) { loop.missed(Metric.allCases[Int(draws.draw(below: 8))], &loopEffects) }
+    if draws.chance(1) { loop.missed(ManagedSystem.mesh.metrics[Int(draws.draw(below: 8))], &loopEffects) }
     answer()
     if draws.chance(80) {
       for one in series where draws.chance(85) { loop.observe(Sample(one, value(one), at: now)) }
@@ -143,10 +143,10 @@ private struct Walk {
     let isIll = unhealthy.contains(series)
     switch series.metric {
     case .latency: return (isIll ? 400_000_000 : 5_000_000) + Int64(draws.draw(below: 2_000_000))
-    case .liveness, .validity, .attestation, .trust, .demand: return isIll ? 0 : 1
+    case .liveness, .demand: return isIll ? 0 : 1
     case .service: return isIll ? 500_000 : 990_000
     case .loss, .upstream, .nameService, .disk: return isIll ? 300_000 : Int64(draws.draw(below: 10_000))
-    case .cpu, .ownCPU, .memory, .queue: return isIll ? 960_000 : Int64(draws.draw(below: 700_000))
+    default: return isIll ? 960_000 : Int64(draws.draw(below: 700_000))
     }
   }
 

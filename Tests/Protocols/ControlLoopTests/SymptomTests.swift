@@ -134,7 +134,7 @@ struct SymptomTests {
     #expect(harness.closed == [.linkLoss] && harness.loop.monitor.readings.isEmpty)
   }
 
-  @Test("Out-of-range values are clamped and never trap", arguments: Metric.allCases)
+  @Test("Out-of-range values are clamped and never trap", arguments: ManagedSystem.mesh.metrics)
   func extremes(metric: Metric) {
     var harness = DefaultHarness()
     for subject in [me, n(1), n(.max)] {
