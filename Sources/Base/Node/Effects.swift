@@ -46,7 +46,13 @@ public enum ProgramEffect<Message: Sendable, Record: Sendable, Response: Sendabl
   /// Requests that another host kill and restart its process. The host performs the restart, so it works even if
   /// the process hangs. There is no acknowledgment.
   case restart(Endpoint)
+  /// Sends a request to the host's identity agent. A host without an agent ignores it. `under` is the open span that
+  /// the request belongs to.
+  case identity(IdentityRequest, under: SpanKey?)
 }
+
+/// The span and metric updates of a step.
+@usableFromInline package typealias TelemetryEffects = ContiguousArray<TelemetryEffect>
 
 /// The effects of a step, in a host-owned buffer. Telemetry is stored separately because it is not part of the
 /// process's behavior.

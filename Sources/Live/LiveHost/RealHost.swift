@@ -224,6 +224,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     case .exit(let reason):
       hasExited = true
       outputs.append(.exit(diskFailure ?? "\(reason)"))
+    case .identity: break
     case .work(let id, _): begin(id)
     case .retain, .readResources, .restart, .begin, .output:
       preconditionFailure("only simulated hosts support this effect")

@@ -125,7 +125,7 @@ extension Digest {
       case .reply(let request, let outcome):
         fold(22, request.rawValue)
         outcome.fold(into: &self)
-      case .exit, .work, .retain, .readResources, .restart, .begin, .output: fold(23)
+      case .exit, .work, .retain, .readResources, .restart, .begin, .output, .identity: fold(23)
       }
     }
   }

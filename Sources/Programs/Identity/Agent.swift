@@ -40,13 +40,14 @@ struct Agent {
   /// The call to a SPIRE server that is awaiting a reply, if any.
   private var call: Call?
   private var calls: UInt64 = 0
+  private(set) var successfulCalls: UInt64 = 0
   /// The index of the server to call next.
   private var server = 0
   /// The number of failed calls since the last success.
   private var failures = 0
   /// The end of the current backoff. No call starts before this time.
   var backoffUntil = Instant.zero
-  private var syncAt = Instant.zero
+  var syncAt = Instant.zero
   /// The simulated public key for the pending node attestation, or nil if the agent does not need to attest.
   var attestationKey: UInt64?
   /// The time the agent noticed that the workload's SVID was due for renewal, or nil if it is not due.
@@ -89,6 +90,7 @@ struct Agent {
     case .message(.reply(let reply), _): take(reply, &context, &effects)
     case .message(.statement(let statement), _): take(statement, at: context.wall.unixTime)
     case .admin(let decision as PeerDecision): take(decision, context, &effects)
+    case .admin(let request as WorkloadRequest): take(request, &context, &effects)
     case .admin(is ForcedRenewal.Command):
       persisted.workload?.renewAt = 0
       backoffUntil = .zero
@@ -196,10 +198,12 @@ struct Agent {
     case .denied:
       // An agent that cannot re-attest keeps using its current SVID.
       if attests { attestationKey = nil } else { isRevoked = true }
+      endRequestedRenewal(.error("denied"), context, &effects)
       fail("denied", next: server, &context, &effects)
     case .ok:
       self.call = nil
       isRevoked = false
+      successfulCalls += 1
       // Attestation does not reset the backoff: a server whose clock is before its root's validity period
       // repeatedly attests an agent and then rejects its SVID.
       if !attests {
@@ -238,6 +242,9 @@ struct Agent {
       if isForWorkload { persisted.workload = credential } else { persisted.agentCredential = credential }
     }
     if let statement = reply.statement { take(statement, at: wall) }
+    if isForWorkload || persisted.entry == nil {
+      endRequestedRenewal(persisted.entry == nil ? .error("no entry") : .ok, context, &effects)
+    }
     if isForWorkload || persisted.entry == nil, let since = renewingSince.take(), context.telemetry {
       effects.report(
         .observe(SeriesKey(.svidRenewalDuration), context.monotonic - since, exemplar: SpanKey(.renewal)))

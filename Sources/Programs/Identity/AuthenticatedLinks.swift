@@ -2,6 +2,7 @@ import FaultlineIdentity
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTelemetry
 import FaultlineWorld
 
 /// Authenticates the messages of the scenario's program. A message is delivered only if the receiver accepts the
@@ -17,6 +18,7 @@ struct AuthenticatedLinks: MeasuredCompanion {
     var verdict = LinkChecker.Verdict.refused
     /// The index of the active `impersonate` fault that targets the sender, or nil if there is none.
     var attack: Int16?
+    var rejection: PeerRejection?
   }
 
   private struct Attack {
@@ -37,11 +39,15 @@ struct AuthenticatedLinks: MeasuredCompanion {
   /// The number of messages that attackers sent, indexed by the fault that started the attack.
   private var attackMessages: [UInt64]
   private var checker: LinkChecker
+  /// For each host whose program requests its status: the peers that it rejected since the last request.
+  private var rejections: [Int: [Int: PeerRejection]] = [:]
+  private let staples: Bool
 
   init(_ simulation: Simulation<Spire, IssuanceChecker>, _ deployment: Deployment, _ verifier: any SVIDVerifier) {
     self.simulation = simulation
     self.verifier = verifier
     agents = deployment.agents
+    staples = deployment.settings.revocation.method == .stapled
     attackMessages = simulation.plan.faults.map { _ in 0 }
     checker = LinkChecker(names: simulation.plan.names, agents: agents)
   }
@@ -69,6 +75,7 @@ struct AuthenticatedLinks: MeasuredCompanion {
       sessions[link].verdict = .refused
     }
     if let fault = sessions[link].attack { attackMessages[Int(fault)] += 1 }
+    if !rejections.isEmpty { rejections[to]?[from] = sessions[link].rejection }
     checker.count(sessions[link].verdict, from: from, link: link, at: now)
     return switch sessions[link].verdict {
     case .accepted: .acceptedUntil(.zero + .seconds(sessions[link].validDuring.upperBound))
@@ -87,7 +94,38 @@ struct AuthenticatedLinks: MeasuredCompanion {
     let verdict = checker.evaluate(
       decision, presented, attackedSince: attack?.since, receiver: agent(to), link: link, simulation.checker,
       at: now)
-    return Session(validDuring: decision.validDuring, verdict: verdict, attack: attack.map { Int16($0.fault) })
+    return Session(
+      validDuring: decision.validDuring, verdict: verdict, attack: attack.map { Int16($0.fault) },
+      rejection: decision.rejection)
+  }
+
+  mutating func handle(
+    _ request: IdentityRequest, of host: Int, _ context: TraceContext?, wall: Instant, at now: Instant
+  )
+    -> IdentityStatus?
+  {
+    guard simulation.isUp(host) else { return nil }
+    guard request == .status else {
+      simulation.sendCommand(WorkloadRequest(renews: request == .renew), to: host, context, at: now)
+      return nil
+    }
+    var status = agent(host).status(at: wall.unixTime)
+    let rejected = rejections.updateValue([:], forKey: host) ?? [:]
+    for (peer, rejection) in rejected.sorted(by: { $0.key < $1.key }) {
+      if rejection == .violates(.revoked) {
+        status.revokedPeers.append(NodeID(UInt32(peer)))
+      } else {
+        status.invalidPeers.append(NodeID(UInt32(peer)))
+      }
+      // Without stapling, it is the receiver that lacks the revocation data.
+      if rejection == .violates(.revocationUnknown), !staples { status.age = 1 }
+    }
+    return status
+  }
+
+  func details(of host: Int) -> [(name: StaticText, value: Detail)] {
+    guard !simulation.checker.changes.isEmpty, let svid = agent(host).presentation.svid else { return [] }
+    return simulation.checker.revocation(of: svid) == nil ? [] : [("identity", "revoked")]
   }
 
   mutating func faultsChanged(at time: Instant) {

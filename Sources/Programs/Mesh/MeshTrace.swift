@@ -1,4 +1,5 @@
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
@@ -11,9 +12,7 @@ struct MeshTrace: Sendable {
   var cycleDue = Instant.zero
   fileprivate var cycles: UInt64 = 0
   fileprivate var isInCycle = false
-  /// The start time of each running remediation action, keyed by its span.
-  fileprivate var actions: [SpanKey: Instant] = [:]
-  fileprivate var recovered: Set<SpanKey> = []
+  fileprivate var incidents = IncidentTracer()
 }
 
 /// Emits a mesh node's trace spans and metrics. See `SpanType` and `Metric` for their definitions.
@@ -107,71 +106,17 @@ extension Mesh {
   private mutating func traceIncident(
     _ report: Report, of node: NodeID, at now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    // Each loop counts its own incidents and tickets, and a supervisor has many loops.
-    let loop = node == id ? 0 : UInt64(node.rawValue + 1) << 32
-    func key(_ id: Incident.ID) -> SpanKey { SpanKey(.incident, loop | UInt64(id.rawValue)) }
+    // A supervisor runs a loop for each of its nodes.
+    let loop = node == id ? 0 : node.rawValue + 1
+    trace.incidents.record(report, loop: loop, mode: healing.loop(of: node).mode, at: now, &effects.telemetry)
     switch report {
-    case .diagnosed(let id, let cause, let subject):
-      effects.report(.start(key(id)))
-      effects.report(.annotate(key(id), "mape_k.cause", .text(cause.label)))
-      effects.report(.annotate(key(id), "mape_k.subject", .host(subject)))
-      effects.report(.link(key(id), to: .key(span(.analyze))))
-      guard cause.isFault else { return }
+    case .diagnosed(let id, _, _):
+      effects.report(.link(IncidentTracer.span(of: id, loop: loop), to: .key(span(.analyze))))
+    case .began(let ticket, let remedy, let subject, _):
       effects.report(
-        .add(
-          SeriesKey(.mapekAnomalies, cause.label, healing.loop(of: node).mode == .critical ? "critical" : "warning")
-        ))
-    case .began(let ticket, let remedy, let subject, let id):
-      let action = SpanKey(remedy.traced.span, loop | UInt64(ticket.rawValue), subject.rawValue)
-      trace.actions[action] = now
-      effects.report(.start(action, parent: .key(key(id))))
-      effects.report(.link(span(.execute), to: .key(action)))
-      for span in [action, span(.execute)] {
-        effects.report(.annotate(span, "mape_k.action_type", .text(remedy.traced.label)))
-      }
-    case .ended(let ticket, let remedy, let subject, let outcome, _):
-      let action = SpanKey(remedy.traced.span, loop | UInt64(ticket.rawValue), subject.rawValue)
-      guard let since = trace.actions.removeValue(forKey: action) else { return }
-      let status: StaticText = outcome == .done ? "done" : outcome == .failed ? "failed" : "refused"
-      effects.report(.end(action, outcome == .done ? .ok : .error(status)))
-      effects.report(.add(SeriesKey(.mapekActions, remedy.traced.label, status)))
-      effects.report(.observe(SeriesKey(.mapekCycleDuration, "execute"), now - since, exemplar: action))
-    case .contained(let id, let cause, _, let time):
-      effects.report(.annotate(key(id), "mape_k.contained", .flag(true)))
-      traceRecovery(from: key(id), cause, after: time, &effects)
-    case .closed(let id, let cause, _, let time):
-      effects.report(.end(key(id), .ok))
-      traceRecovery(from: key(id), cause, after: time, &effects)
-    case .withdrawn(let id, _, _): effects.report(.end(key(id), .unset))
-    case .handedOver(let id, _): effects.report(.annotate(key(id), "mape_k.handed_over", .flag(true)))
-    case .observed, .checked, .escalated, .changedMode, .threshold: break
-    }
-  }
-
-  /// Records an incident's time to recovery. An incident that is first contained and later closed counts once.
-  private mutating func traceRecovery(
-    from incident: SpanKey, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
-  ) {
-    guard cause.isFault, trace.recovered.insert(incident).inserted else { return }
-    effects.report(.observe(SeriesKey(.timeToRecover, cause.label), time, exemplar: incident))
-  }
-}
-
-extension Remedy {
-  fileprivate var traced: (span: SpanType, label: StaticText) {
-    switch self {
-    case .restart: (.restart, "restart")
-    case .reroute: (.reroute, "reroute")
-    case .throttle: (.throttle, "throttle")
-    case .failover: (.failover, "failover")
-    case .quarantine: (.quarantine, "quarantine")
-    case .release: (.release, "release")
-    case .scaleUp: (.scaleUp, "scale_up")
-    case .scaleDown: (.scaleDown, "scale_down")
-    case .clearCache: (.clearCache, "clear_cache")
-    case .degrade: (.degrade, "degrade")
-    case .reweight: (.reweight, "reweight")
-    default: (.remediation, label)
+        .link(span(.execute), to: .key(IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop))))
+      effects.report(.annotate(span(.execute), "mape_k.action_type", .text(remedy.label)))
+    default: break
     }
   }
 }

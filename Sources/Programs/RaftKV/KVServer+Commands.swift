@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineTelemetry
 
 /// Runs the commands of an administrator or of the control loop.
 extension KVServer {
@@ -31,7 +32,9 @@ extension KVServer {
   }
 
   /// Starts a command. Returns false if it cannot start yet. A command that can never be carried out is dropped.
-  mutating func start(_ command: AdminCommand, at now: Instant, _ effects: inout Effects<RaftKV>) -> Bool {
+  mutating func start(
+    _ command: AdminCommand, under span: SpanKey? = nil, at now: Instant, _ effects: inout Effects<RaftKV>
+  ) -> Bool {
     do {
       switch command {
       case .membership(let adding, let learning, let removing, _):
@@ -42,7 +45,7 @@ extension KVServer {
       case .transferLeadership(let to):
         try raft.transferLeadership(to: to.count == 1 ? to[0] : nil, at: now, &host.actions)
       }
-      if trace.isOn { traceCommand(command, &effects) }
+      if trace.isOn { traceCommand(command, under: span, &effects) }
       return true
     } catch {
       return ![.tooEarly, .underWay].contains(error as? MembershipRefusal)

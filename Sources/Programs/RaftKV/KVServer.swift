@@ -36,7 +36,7 @@ package struct KVServer: Sendable {
   private var working = Outbox<(request: KVRequest, client: Endpoint)>()
   var waiting = KVWaiting()
   var reads = KVReads()
-  var trace = KVServerTrace()
+  var trace: RaftTracer
   /// The number of lease reads that arrived while this server was the leader without a lease.
   var lapsedLeases: UInt64 = 0
 
@@ -48,13 +48,12 @@ package struct KVServer: Sendable {
     raft = Raft(id: id, members: settings.voters.contains(id) ? settings.voters : [], rules: settings.rules)
     store = KVStore(sessions: settings.sessions)
     versions = WireVersions(own: settings.wireVersion, members: settings.servers)
+    trace = RaftTracer(servers: settings.servers, heals: settings.healing != nil)
   }
 
   mutating func step(_ input: Input<RaftKV>, context: inout StepContext, effects: inout Effects<RaftKV>) {
     let now = context.monotonic
-    trace.isOn = context.telemetry
-    trace.measures = context.measures
-    trace.isTraced = context.isTraced
+    trace.beginStep(context)
     isHealingStep = false
     switch input {
     case .started(let recovered):
@@ -69,12 +68,16 @@ package struct KVServer: Sendable {
         Boxed(KVHealing(id: raft.id, settings: $0, restarts: recovered.restarts, at: now))
       }
       healing?.value.start(raft, &context, &effects)
+      isHealingStep = healing != nil
     case .message(.raft(let message, let header), let sender):
       guard versions.supports(header, from: sender.host) else {
         effects.send(.versionRefused(versions.refusal), to: sender)
         return
       }
-      if trace.isBusy { traceReceiving(message, from: sender.host, at: now, &effects) }
+      if trace.isBusy {
+        trace.received(message, from: sender.host, raft, at: now, &effects.telemetry)
+        healing?.value.tracer.received(message, &effects.telemetry)
+      }
       raft.receive(message, from: sender.host, at: now, &host.actions)
     case .message(.request(let request), let client):
       guard settings.requestWork == .zero else { return queue(request, from: client, &effects) }
@@ -89,6 +92,7 @@ package struct KVServer: Sendable {
     case .connectionClosed(let peer):
       versions.forget(peer.host)
       connectionLost(to: peer.host, &effects)
+    case .admin(let status as IdentityStatus): healing?.value.record(status)
     case .admin(let command): if let command = command as? AdminCommand { enqueue(command) }
     case .message(.response, _), .message(.sessionOpened, _), .request, .undelivered: break
     case .resources(let reading): healing?.value.record(reading)
@@ -102,7 +106,7 @@ package struct KVServer: Sendable {
     case .writeCompleted(let token):
       syncTimer.completed(at: now)
       raft.writeCompleted(token.rawValue, at: now, &host.actions)
-      if trace.isTraced { traceCompletion(of: token, &effects) }
+      if trace.isTraced { trace.writeCompleted(token.rawValue, &effects.telemetry) }
     case .writeFailed:
       healing?.value.reportWriteFailure(raft, &effects)
       // The server restarts with what its disk really contains.
@@ -115,7 +119,7 @@ package struct KVServer: Sendable {
         perform(consume action, &context, &effects)
       }
     } while isHealingStep && runHealing(&context, &effects)
-    if trace.isBusy { traceEndOfStep(at: now, &effects) }
+    if trace.isBusy { trace.endStep(raft, at: now, &effects.telemetry) }
   }
 
   private mutating func beginHealingStep() {
@@ -125,9 +129,9 @@ package struct KVServer: Sendable {
   /// Carries out the control loop's outputs. Returns whether there were any.
   private mutating func runHealing(_ context: inout StepContext, _ effects: inout Effects<RaftKV>) -> Bool {
     guard healing?.value.healer.outputs.isEmpty == false else { return false }
-    while let command = healing?.value.nextCommand(&raft, &host.actions, &context, &effects) {
+    while let command = healing?.value.nextCommand(&raft, &host.actions, &trace, &context, &effects) {
       // A command that cannot start is not queued. The loop checks its safeguards again in the next cycle.
-      _ = start(command, at: context.monotonic, &effects)
+      _ = start(command, under: trace.remediation?.span, at: context.monotonic, &effects)
     }
     return true
   }
@@ -271,7 +275,7 @@ package struct KVServer: Sendable {
     guard KVSnapshot.fits(snapshot, settings.rules.limits) else { return snapshotTrigger.built(snapshot) }
     guard raft.saveSnapshot(snapshot, &host.actions) else { return }
     snapshotTrigger.built(snapshot)
-    if trace.isOn { traceSnapshot(snapshot, &effects) }
+    if trace.isOn { trace.tookSnapshot(snapshot, &effects.telemetry) }
   }
 
   /// Converts a message to an older wire version, or returns nil if it cannot be sent. If the version lacks
@@ -341,7 +345,9 @@ extension KVServer {
     case .send(let message, let peer, let after):
       // A configuration that was corrupted in transit may name a server that does not exist.
       guard peer.index < settings.servers else { return }
-      let span = trace.isOn ? traceSending(message, to: peer, after: after, at: context.monotonic, &effects) : nil
+      let span =
+        trace.isOn
+        ? trace.sending(message, to: peer, after: after, raft, at: context.monotonic, &effects.telemetry) : nil
       let header = versions.header(to: peer, optimistic: message.needsOptimisticVersion)
       let to = Endpoint(peer)
       let write = after.map(WriteToken.init)
@@ -360,10 +366,10 @@ extension KVServer {
       reads.confirm(upTo: ticket, at: index)
       serveReads(&effects)
     case .unreadable(let ticket): rejectReads(upTo: ticket, &effects)
-    case .becamePreCandidate: if trace.isOn { traceCampaign(.preVote, &effects) }
-    case .becameCandidate: if trace.isOn { traceCampaign(.election, &effects) }
-    case .becameLeader: if trace.isOn { traceElectionWon(&effects) }
-    case .steppedDown: if trace.isOn { traceSteppingDown(&effects) }
+    case .becamePreCandidate: if trace.isOn { trace.campaigned(.preVote, term: raft.term, &effects.telemetry) }
+    case .becameCandidate: if trace.isOn { trace.campaigned(.election, term: raft.term, &effects.telemetry) }
+    case .becameLeader: if trace.isOn { trace.becameLeader(&effects.telemetry) }
+    case .steppedDown: if trace.isOn { trace.steppedDown(raft, &effects.telemetry) }
     // List all cases, because a switch with a default copies each message instead of moving it.
     case .save, .append, .truncate, .discard, .saveSnapshot, .setElectionTimer, .cancelElectionTimer,
       .setHeartbeatTimer, .cancelHeartbeatTimer:

@@ -14,6 +14,9 @@ extension RaftKV {
     @usableFromInline package var lastIndex: LogIndex = 0
     /// Whether the server has lost data that it had acknowledged, and has not recovered it yet.
     @usableFromInline package var isImpaired = false
+    /// With healing: the mask of the tag `voter`, `learner` or `spare`.
+    @usableFromInline var membershipTag: UInt8 = 0
+    @usableFromInline var isSpare = false
 
     package init() {}
   }
@@ -73,5 +76,9 @@ extension KVServer {
     serverStatus.applied = applied
     serverStatus.lastIndex = raft.log.lastIndex
     serverStatus.isImpaired = raft.state.lost != .nothing
+    // A spare has no cycles, so it checks in every step whether it has joined.
+    guard isHealingStep || serverStatus.isSpare, let role = healing?.value.role(raft) else { return }
+    serverStatus.membershipTag = 1 << RaftKV.bit(ofMember: role)
+    serverStatus.isSpare = role == .spare && raft.role != .leader
   }
 }

@@ -1,3 +1,4 @@
+import FaultlineControlLoop
 import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
@@ -14,7 +15,8 @@ public struct RaftKV: Program {
   public static let tags = [
     Tag("leader", bit: bit(of: .leader)), Tag("follower", bit: bit(of: .follower)),
     Tag("candidate", bit: bit(of: .candidate)), Tag("pre-candidate", bit: bit(of: .preCandidate)),
-    Tag("impaired", bit: impaired),
+    Tag("impaired", bit: impaired), Tag("voter", bit: bit(ofMember: .voter)),
+    Tag("learner", bit: bit(ofMember: .learner)), Tag("spare", bit: bit(ofMember: .spare)),
   ]
 
   public static let layout = DiskLayout(
@@ -73,7 +75,16 @@ public struct RaftKV: Program {
   public var status: Status {
     guard isServer else { return Status(tags: 0, epoch: 0) }
     let impairment: UInt32 = serverStatus.isImpaired ? 1 << 4 : 0
-    return Status(tags: 1 << UInt32(Self.bit(of: serverStatus.role)) | impairment, epoch: serverStatus.term)
+    let role: UInt32 = serverStatus.isSpare ? 0 : 1 << UInt32(Self.bit(of: serverStatus.role))
+    return Status(tags: role | impairment | UInt32(serverStatus.membershipTag), epoch: serverStatus.term)
+  }
+
+  static func bit(ofMember role: ClusterView.Role) -> UInt8 {
+    switch role {
+    case .voter: 5
+    case .learner: 6
+    case .spare: 7
+    }
   }
 
   /// Returns the bit position of the status tag for `role`.

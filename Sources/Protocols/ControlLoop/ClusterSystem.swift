@@ -96,8 +96,8 @@ extension ManagedSystem {
         Entry(.damagedDisk, [.rebuild, .replace]),
         Entry(.crashLoop, [.transferLeadership, .replace]),
         Entry(.cpuStarved, [.transferLeadership, .restart, .replace]),
-        Entry(.identityExpiring, [.renewIdentity]),
-        Entry(.identityRevoked, [.renewIdentity, .replace]),
+        Entry(.identityExpiring, [.renewIdentity, .replace]),
+        Entry(.identityRevoked, [.renewIdentity, .transferLeadership, .replace]),
         Entry(.tooFewVoters, [.addVoter]),
         Entry(.quorumLost, []),
       ])

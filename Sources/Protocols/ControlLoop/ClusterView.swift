@@ -31,6 +31,8 @@ public struct ClusterView: Hashable, Sendable {
     package var logIndex: UInt64?
     /// A number that changes whenever the node's process restarts; nil if it is unknown.
     package var incarnation: UInt64?
+    /// Whether the program can tell if a renewal of the node's identity is hopeless, and has not found that yet.
+    package var mayRenewIdentity = false
     private var values: [Value] = []
 
     package init(_ node: NodeID, _ role: Role, isReachable: Bool) {

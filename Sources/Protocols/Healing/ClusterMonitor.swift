@@ -56,7 +56,9 @@ struct ClusterMonitor: Sendable {
     let hasAdvanced = member.logIndex ?? 0 > exchange(&history.logIndex, with: member.logIndex) ?? 0
     member.isCaughtUp = member.logIndex != nil && !isBehind
     member.isCatchingUp = isBehind && (member.isCatchingUp || hasAdvanced)
-    if !isBehind || hasNewRole {
+    // A member that cannot authenticate falls behind, but a restart would not help it.
+    let isLockedOut = member[.revoked] > 0 || member[.identityAge] >= 1
+    if !isBehind || hasNewRole || isLockedOut {
       history.lag = .zero
     } else if member.isAlive {
       history.lag = history.lag + elapsed

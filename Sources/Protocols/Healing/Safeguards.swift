@@ -62,6 +62,10 @@ struct Safeguards {
     {
       return .unsafe("most voters have the same symptom")
     }
+    // In an outage of the identity servers, the certificates of all nodes expire one after another.
+    if settings.applies(.commonCause), remedy == .replace, cause == .identityExpiring, subject.mayRenewIdentity {
+      return .unsafe("the identity servers may be unavailable")
+    }
     return reasonToWait(with: remedy, on: subject).map(Obstacle.premature)
   }
 

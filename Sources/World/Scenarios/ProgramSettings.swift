@@ -50,6 +50,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   var startsProcesses: Bool { get }
   /// Whether the program's current leader can be identified, so that faults can use the `leader` selector.
   var findsLeader: Bool { get }
+  /// The roles that faults can select only with these settings, in addition to those in `about`.
+  var additionalRoles: [ProgramTraits.Role] { get }
   func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Member>
   func checker(_ scenario: Scenario, seed: UInt64) -> Checker
   /// Returns the settings with a node removed and later node indices decremented; nil if it cannot be removed.
@@ -105,6 +107,7 @@ package protocol RandomizedSettings: ProgramSettings {
 }
 
 extension ProgramSettings {
+  package var additionalRoles: [ProgramTraits.Role] { [] }
   package var findsLeader: Bool { Self.about.roles.contains { $0.tag == "leader" } }
   package static var measureKeys: Section<Self>? { nil }
   package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {}

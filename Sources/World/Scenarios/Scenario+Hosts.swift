@@ -25,7 +25,7 @@ extension Hosts {
       nodes: cluster.nodes, clients: clients, services: program.about.services,
       companions: identity?.settings.hosts ?? [],
       program: ProgramTraits(
-        name: program.name, roles: program.about.roles, otherRoles: otherRoles,
+        name: program.name, roles: program.about.roles + program.settings.additionalRoles, otherRoles: otherRoles,
         messageKinds: program.kind.messageKinds, lengths: program.kind.lengths,
         usesResources: program.settings.usesResources, isReal: program.kind.usesRealProcesses),
       variants: [Scenario.baseVariant] + (program.varied?.variantNames ?? []),

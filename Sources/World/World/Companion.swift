@@ -7,7 +7,7 @@ import FaultlineTelemetry
 /// simulation's messages is delivered.
 ///
 /// The companion runs one process alongside each program process, and may add companion-only hosts. The two
-/// simulations share only faults, so a companion works with any program and uses none of the program's timers,
+/// simulations share only faults and `identity` effects, so a companion works with any program and uses none of the program's timers,
 /// files or message kinds.
 package protocol Companion: Sendable {
   associatedtype Member: Program
@@ -25,6 +25,13 @@ package protocol Companion: Sendable {
   ///   - isChanged: set if `simulation` may have a new event, or a violation was found.
   mutating func admission(from: Int, to: Int, link: Int, wall: Instant, at now: Instant, isChanged: inout Bool)
     -> Admission
+  /// Handles a request of the program on `host`, and returns the response, if any.
+  mutating func handle(
+    _ request: IdentityRequest, of host: Int, _ context: TraceContext?, wall: Instant, at now: Instant
+  )
+    -> IdentityStatus?
+  /// Returns what the event trace shows about a host in addition to the program's state.
+  func details(of host: Int) -> [(name: StaticText, value: Detail)]
   /// Called when a fault begins or ends.
   mutating func faultsChanged(at time: Instant)
   var violations: [Violation] { get }
@@ -119,6 +126,16 @@ extension Simulation {
     return admission != .refused
   }
 
+  @usableFromInline mutating func askCompanion(_ request: IdentityRequest, under span: SpanKey?, for index: Int) {
+    foldEffect(index, 15, UInt64(request.rawValue))
+    let context = span.flatMap { telemetry.context(of: $0, in: index) }
+    let wall = clocks[index].wall(clocks[index].reading(at: now))
+    if let status = companion!.handle(request, of: index, context, wall: wall, at: now) {
+      schedule(.admin(status), for: index, at: now)
+    }
+    scheduleCompanion()
+  }
+
   private mutating func scheduleCompanion() {
     let (next, changes, entries) = companion!.takeProgress()
     companionIsViolated = !companion!.violations.isEmpty
@@ -139,8 +156,10 @@ extension Simulation {
     processes[index].state == .down ? nil : processes[index].status.epoch
   }
 
-  package mutating func sendCommand(_ command: any AdministratorCommand, to index: Int, at time: Instant) {
-    schedule(.admin(command), for: index, at: time)
+  package mutating func sendCommand(
+    _ command: any AdministratorCommand, to index: Int, _ context: TraceContext? = nil, at time: Instant
+  ) {
+    schedule(.admin(command), for: index, context, at: time)
   }
 }
 

@@ -132,6 +132,7 @@ extension Simulation {
     case .restart(let endpoint):
       foldEffect(index, 12, endpoint.word)
       requestRestart(of: endpoint, by: index)
+    case .identity(let request, let span): if hasCompanion { askCompanion(request, under: span, for: index) }
     }
   }
 

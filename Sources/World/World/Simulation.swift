@@ -91,7 +91,7 @@ import FaultlineTelemetry
     timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
     faults = FaultTracker(plan.faults)
-    telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, choices)
+    telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, isCompanion: plan.isCompanion, choices)
     stepContext = StepContext(
       monotonic: .zero, wall: .zero, telemetry: telemetry.isOn, choices: choices, process: Entities(0),
       draws: DrawCounters())

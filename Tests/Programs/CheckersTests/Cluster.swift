@@ -183,7 +183,7 @@ struct Cluster<J: Checker> {
     case .reply(let request, let response): replies.append((request, response))
     case .exit: crash(process)
     // Servers never use these.
-    case .work, .retain, .readResources, .restart, .begin, .output: break
+    case .work, .retain, .readResources, .restart, .begin, .output, .identity: break
     }
   }
 }

@@ -60,6 +60,8 @@ public struct HealingMessage: Sendable {
     case writeFailed
     /// The order for `Raft.readmit`.
     case readmit(term: Term, incarnation: UInt64)
+    /// The receiver must ask its identity agent for a new certificate.
+    case renewIdentity
     case listVoters
     /// The voters at the sender's commit index. Sent to clients, and to a server that has missed its own removal.
     case voters([NodeID], commit: LogIndex)
@@ -67,7 +69,7 @@ public struct HealingMessage: Sendable {
 
   private enum Tag: UInt8 {
     case probe, probeReply, experienceState, experienceDelta, experienceMerged, writeFailed, readmit, listVoters,
-      voters
+      voters, renewIdentity
   }
 
   package let content: Content
@@ -82,6 +84,7 @@ public struct HealingMessage: Sendable {
     case .experienceMerged: .experienceMerged
     case .writeFailed: .writeFailed
     case .readmit: .readmit
+    case .renewIdentity: .renewIdentity
     case .listVoters: .listVoters
     case .voters: .voters
     }
@@ -95,6 +98,7 @@ public struct HealingMessage: Sendable {
     case .experienceMerged(let number, _, _): "merged up to delta \(number)"
     case .writeFailed: "write failed"
     case .readmit(let term, _): "readmitted in term \(term)"
+    case .renewIdentity: "renew identity"
     case .listVoters: "list voters"
     case .voters(let voters, _): "voters " + voters.map(\.name).joined(separator: ", ")
     }
@@ -105,7 +109,7 @@ public struct HealingMessage: Sendable {
     case .probe(_, let observations), .probeReply(_, let observations): 1 + 8 + observations.wireSize
     case .experience(let parcel): 1 + parcel.wireSize
     case .experienceMerged, .readmit: 1 + 16
-    case .writeFailed, .listVoters: 1
+    case .writeFailed, .listVoters, .renewIdentity: 1
     case .voters(let voters, _): 1 + 12 + 4 * voters.count
     }
   }
@@ -124,7 +128,7 @@ public struct HealingMessage: Sendable {
     case .readmit(let term, let incarnation):
       writer.write(term)
       writer.write(incarnation)
-    case .writeFailed, .listVoters: break
+    case .writeFailed, .listVoters, .renewIdentity: break
     case .voters(let voters, let commit):
       writer.write(UInt32(voters.count))
       for voter in voters { writer.write(voter.rawValue) }
@@ -145,6 +149,7 @@ public struct HealingMessage: Sendable {
       content = .experienceMerged(number: try reader.word64(), of: try reader.word32(), in: try reader.word32())
     case .writeFailed: content = .writeFailed
     case .readmit: content = .readmit(term: try reader.word64(), incarnation: try reader.word64())
+    case .renewIdentity: content = .renewIdentity
     case .listVoters: content = .listVoters
     case .voters:
       var voters: [NodeID] = []

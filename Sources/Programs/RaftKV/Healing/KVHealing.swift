@@ -3,6 +3,8 @@ import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftHosting
+import FaultlineTelemetry
 
 /// The MAPE-K side of a key-value server: its probes, its control loop, and its replica of the shared experience.
 ///
@@ -26,7 +28,10 @@ package struct KVHealing: Sendable {
   /// The healer's outputs in the current step, for checkers and telemetry.
   package var events: [HealerOutput] = []
   package private(set) var experience: ExperienceReplica
+  var tracer = HealerTracer()
+  private var syncTracer = ExperienceTracer()
   private var probes: MemberProbes
+  private var identities = MemberIdentities()
   private var rebuild: Rebuild?
   private var isCycling = false
   /// The term of the last cycle.
@@ -46,10 +51,16 @@ package struct KVHealing: Sendable {
   /// Returns whether this server is a member. Raft does not tell a server that it was removed.
   package func isMember(_ raft: Raft) -> Bool { raft.members.contains(raft.id) && raft.log.lastIndex >= removedAt }
 
+  package func role(_ raft: Raft) -> ClusterView.Role {
+    guard isMember(raft) else { return .spare }
+    return raft.configuration.isVoter(raft.id) ? .voter : .learner
+  }
+
   /// Starts the cycles if this server is a member. The random phase keeps the members from probing at the same time.
   mutating func start(_ raft: Raft, _ context: inout StepContext, _ effects: inout Effects<RaftKV>) {
     guard !isCycling, isMember(raft) else { return }
     isCycling = true
+    if context.measures { HealerTracer.initializeCounters(healer.settings.value.loop.system, &effects.telemetry) }
     let phase = context.choose(.healing, slot: 2, below: UInt64(healer.settings.value.interval.count))
     effects.append(.setTimer(Self.timer, after: Nanoseconds(Int64(phase))))
   }
@@ -63,44 +74,64 @@ package struct KVHealing: Sendable {
     guard isMember(raft) else {
       isCycling = false
       probes.own[.syncTime] = 0
+      tracer.forgetDecision(&effects.telemetry)
+      syncTracer.keep(only: [], &effects.telemetry)
       return healer.withdraw(at: now)
     }
     // A decision that this server proposed in an earlier term may have been overwritten.
     if exchange(&term, with: raft.term) != raft.term, raft.role == .leader { healer.finished(.failed, at: now) }
     probes.own[.syncTime] = syncTime.seconds
-    probes.beginCycle(raft.configuration, at: now)
+    probes.beginCycle(raft.configuration, identities, at: now)
     measure(raft, &effects)
     continueRebuild(raft, at: now, &effects)
-    let view = raft.view(nodes: nodes, spares: probes.spares, observe: probes.member)
+    let view = raft.view(nodes: nodes, spares: probes.spares) { identities.completing(probes.member($0, $1)) }
     healer.cycle(view, decides: raft.decides, at: now) { context.choose(.healing, slot: 2, below: $0) }
 
     probes.chooseSpares(raft.role == .leader ? healer.view : nil, nodesByZone: healer.settings.value.nodesByZone)
     let probe = KVMessage(.probe(sentAt: now, probes.observations))
-    let peers = peers(raft)
-    for node in peers + probes.spares {
+    for node in peers(raft) + probes.spares {
       probes.sentProbe(to: node)
       effects.send(probe, to: Endpoint(node))
     }
-    for node in peers where healer.view[node]?.isReachable == true {
-      if let parcel = experience.parcel(for: node) {
-        effects.send(KVMessage(.experience(parcel.content)), to: Endpoint(node))
-      }
-    }
+    shareExperience(context, &effects)
+    continueRenewal(raft, at: now, &effects)
+    tracer.observed(healer.view, &effects.telemetry)
     effects.append(.setTimer(Self.timer, after: healer.settings.value.interval))
   }
 
   private func peers(_ raft: Raft) -> [NodeID] { raft.members.filter { $0 != raft.id && $0.index < nodes } }
 
-  /// Publishes this server's report, and requests the resource usage for the next one.
+  private var reachablePeers: [NodeID] {
+    healer.view.members.filter { $0.role != .spare && $0.isReachable && $0.node != healer.loop.id }.map(\.node)
+  }
+
+  private mutating func shareExperience(_ context: StepContext, _ effects: inout Effects<RaftKV>) {
+    let peers = reachablePeers
+    if context.telemetry { syncTracer.keep(only: peers, &effects.telemetry) }
+    for node in peers {
+      guard let parcel = experience.parcel(for: node) else { continue }
+      let span = context.telemetry ? syncTracer.sending(parcel, to: node, &effects.telemetry) : nil
+      effects.send(KVMessage(.experience(parcel.content)), to: Endpoint(node), under: span)
+    }
+  }
+
+  /// Publishes this server's report, and requests the resource usage and the identity status for the next one.
   @discardableResult
   private mutating func measure(_ raft: Raft, _ effects: inout Effects<RaftKV>) -> Observations {
     effects.append(.readResources)
+    effects.append(.identity(.status, under: nil))
     probes.own[.dataLoss] = Double(raft.state.lost.rawValue)
     return probes.publish()
   }
 
   mutating func record(_ reading: ResourceReading) {
     probes.own[.foreignCPU] = Double(reading.busy - min(reading.own, reading.busy)) / 1e6
+  }
+
+  mutating func record(_ status: IdentityStatus) {
+    identities.record(status)
+    probes.own[.identityAge] = status.age
+    probes.own[.revoked] = status.isRevoked ? 1 : 0
   }
 
   /// Tells the other members about a failed write, which this server cannot record on its disk.
@@ -115,6 +146,7 @@ package struct KVHealing: Sendable {
     let now = context.monotonic
     if case .listVoters = message.content, isMember(raft) { sendVoters(raft, to: sender, &effects) }
     guard sender.host.index < nodes else { return }
+    identities.accepted(sender.host)
     switch message.content {
     case .probe(let sentAt, let observations):
       probes.merge(observations)
@@ -128,10 +160,13 @@ package struct KVHealing: Sendable {
     case .experience(let parcel):
       guard let (number, incarnation) = experience.take(parcel, from: sender.host) else { return }
       healer.experience = experience.experience
+      if context.isTraced { syncTracer.merged(&effects.telemetry) }
       effects.send(
         KVMessage(.experienceMerged(number: number, of: parcel.incarnation, in: incarnation)), to: sender)
     case .experienceMerged(let number, let ours, let theirs):
       experience.acknowledge(number, of: ours, by: sender.host, in: theirs)
+      syncTracer.acknowledged(number, by: sender.host, at: now, &effects.telemetry)
+    case .renewIdentity: renewOnRequest(context, &effects)
     case .writeFailed: probes.recordWriteError(of: sender.host, at: now)
     case .readmit(let term, let incarnation):
       raft.readmit(by: sender.host, term: term, incarnation: incarnation, &actions)
@@ -154,30 +189,43 @@ package struct KVHealing: Sendable {
 
   /// Carries out the healer's outputs until one needs an admin command, and returns that command.
   mutating func nextCommand(
-    _ raft: inout Raft, _ actions: inout Outbox<Action>, _ context: inout StepContext,
+    _ raft: inout Raft, _ actions: inout Outbox<Action>, _ trace: inout RaftTracer, _ context: inout StepContext,
     _ effects: inout Effects<RaftKV>
   ) -> AdminCommand? {
     while let output = healer.outputs.popFirst() {
       events.append(output)
+      let knowledge =
+        trace.isOn ? tracer.record(output, of: healer, at: context.monotonic, &effects.telemetry) : nil
+      trace.remediation = tracer.remediation
       switch output {
-      case .decide(let decision): propose(decision, &raft, &actions, at: context.monotonic)
+      case .decide(let decision): propose(decision, &raft, &actions, &trace, at: context.monotonic, &effects)
       case .step where raft.role != .leader, .refused: break
       case .step(.transferLeadership(let successor)): return .transferLeadership(to: [successor])
       case .step(.run(let remedy, let subject)): run(remedy, on: subject, at: context.monotonic, &effects)
-      case .step(let step): if let change = raft.change(for: step) { return AdminCommand(change) }
+      case .step(let step):
+        // A spare may be close to the expiry of its certificate, so a new member starts with a new one.
+        if case .addLearner(let node) = step, identities.status != nil { requestRenewal(of: node, &effects) }
+        if let change = raft.change(for: step) { return AdminCommand(change) }
       case .report(let report):
         experience.learn(report, at: context.wall)
         healer.experience = experience.experience
+        guard let knowledge else { break }
+        syncTracer.learned(
+          experience, under: knowledge, peers: reachablePeers, at: context.monotonic, &effects.telemetry)
       }
     }
     return nil
   }
 
   private mutating func propose(
-    _ decision: HealingDecision, _ raft: inout Raft, _ actions: inout Outbox<Action>, at now: Instant
+    _ decision: HealingDecision, _ raft: inout Raft, _ actions: inout Outbox<Action>, _ trace: inout RaftTracer,
+    at now: Instant, _ effects: inout Effects<RaftKV>
   ) {
     guard case .accepted(let index) = raft.propose(decision.bytes, &actions) else {
       return healer.finished(.refused, at: now)
+    }
+    if let span = tracer.remediation?.span {
+      trace.proposed(index, term: raft.term, under: .key(span), &effects.telemetry)
     }
     guard decision.remedy == .rebuild else { return }
     guard let progress = raft.progress(of: decision.subject), progress.lost == .vote else {
@@ -194,6 +242,10 @@ package struct KVHealing: Sendable {
       healer.finished(.done, at: now)
     // Raft sends the snapshot and the log, and `continueRebuild` waits for that.
     case .rebuild: break
+    case .renewIdentity:
+      guard identities.beginRenewal(of: subject, at: now) else { return healer.finished(.refused, at: now) }
+      requestRenewal(of: subject, &effects)
+      effects.append(.identity(.sync, under: nil))
     default: healer.finished(.refused, at: now)
     }
   }
@@ -211,6 +263,39 @@ package struct KVHealing: Sendable {
     }
     if healer.view.members.contains(where: { $0.role != .spare && !$0.isReachable }) { open.blockedCycles += 1 }
     rebuild = open
+  }
+
+  // MARK: Identities
+
+  private func requestRenewal(of node: NodeID, _ effects: inout Effects<RaftKV>) {
+    let span = tracer.remediation?.span
+    guard node != healer.loop.id else { return effects.append(.identity(.renew, under: span)) }
+    effects.send(KVMessage(.renewIdentity), to: Endpoint(node), under: span)
+  }
+
+  private func renewOnRequest(_ context: StepContext, _ effects: inout Effects<RaftKV>) {
+    let span = SpanKey(.remediation, 0, healer.loop.id.rawValue)
+    effects.append(.identity(.renew, under: span))
+    guard context.isTraced else { return }
+    effects.report(.start(span, parent: .incoming))
+    effects.report(.annotate(span, "mape_k.action_type", .text(Remedy.renewIdentity.label)))
+    effects.report(.end(span, .ok))
+  }
+
+  private mutating func continueRenewal(_ raft: Raft, at now: Instant, _ effects: inout Effects<RaftKV>) {
+    if let outcome = identities.check(healer, at: now) { healer.finished(outcome, at: now) }
+    if let subject = identities.renewing {
+      // The request may be lost, because each rejected message closes the connection.
+      requestRenewal(of: subject, &effects)
+      effects.append(.identity(.sync, under: nil))
+    }
+    // No leader can decide for a server that is locked out, and a renewal cannot harm the cluster.
+    guard identities.isLockedOut, raft.leader == nil,
+      let incident = healer.loop.incidents.first(where: { $0.cause == .quorumLost })
+    else { return }
+    let settings = healer.settings.value.loop
+    guard settings.policy != .none, settings.remedies.contains(.renewIdentity) else { return }
+    effects.append(.identity(.renew, under: HealerTracer.span(of: incident.id)))
   }
 }
 

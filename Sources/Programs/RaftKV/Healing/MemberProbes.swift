@@ -67,7 +67,7 @@ struct MemberProbes: Sendable {
   mutating func recordWriteError(of node: NodeID, at now: Instant) { peers[node]?.writeErrors.append(now) }
 
   /// Evaluates the replies and reports that arrived since the last cycle.
-  mutating func beginCycle(_ configuration: Configuration, at now: Instant) {
+  mutating func beginCycle(_ configuration: Configuration, _ identities: MemberIdentities, at now: Instant) {
     var roundTrips: [Double] = []
     var unreachable = 0
     for node in configuration.members + spares.filter({ !configuration.members.contains($0) }) {
@@ -79,7 +79,7 @@ struct MemberProbes: Sendable {
       guard configuration.isVoter(node) else { continue }
       if peer.isReachable { roundTrips.append(peer.roundTrip) }
       // The last report of a crashed peer can arrive a cycle late.
-      if peer.isAlive, peer.misses > Self.toleratedMisses { unreachable += 1 }
+      if peer.isAlive, peer.misses > Self.toleratedMisses, !identities.rejects(node) { unreachable += 1 }
     }
     own[.unreachablePeers] = Double(unreachable)
     own[.roundTrip] = roundTrips.sorted().prefix(configuration.voters.count / 2).last ?? 0

@@ -80,6 +80,10 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
   package var policyCommand: PolicyCommand? { healing?.command }
   package var startsProcesses: Bool { policyCommand != nil }
 
+  package var additionalRoles: [ProgramTraits.Role] {
+    healing == nil ? [] : ["voter", "learner", "spare"].map { .init($0, tag: $0) }
+  }
+
   package var variantNames: [String] { variants.map(\.name) }
 
   package func without(node: Int) -> RaftSettings? {

@@ -25,13 +25,16 @@ struct SpanRecorder: Sendable {
   /// not depend on the sampler.
   private var begun: UInt64 = 0
   private var children = HashTable<UInt64>()
+  /// The number of a trace's first child span. A companion adds spans to the program's traces, so it has its own range.
+  private let firstChild: UInt64
   private let salt: UInt64
   private let sampler: Sampler
   private let followsParent: Bool
   private var limits: [Sampler.Limits]
   private let headers: HeaderTransport
 
-  init(_ settings: TelemetrySettings, names: [String], salt: UInt64) {
+  init(_ settings: TelemetrySettings, names: [String], isCompanion: Bool, salt: UInt64) {
+    firstChild = isCompanion ? 1 << 63 : 0
     self.salt = salt
     sampler = settings.sampler
     followsParent = settings.sampler.followsParent
@@ -118,7 +121,7 @@ struct SpanRecorder: Sendable {
       let id = max(1, avalanche(salt &+ begun))
       return (TraceID(high: avalanche(id), low: avalanche(~id)), id)
     }
-    var number: UInt64 = 0
+    var number = firstChild
     if let slot = children.slot(of: trace.high) {
       children[slot] += 1
       number = children[slot]

@@ -14,12 +14,13 @@ import FaultlineTelemetry
   /// The start times of each process's in-progress syncs.
   private var syncs: [Outbox<Instant>] = []
 
-  init(_ plan: TelemetryPlan, names: [String], _ choices: Choices) {
+  init(_ plan: TelemetryPlan, names: [String], isCompanion: Bool, _ choices: Choices) {
     measures = plan.sampling != nil
     isOn = plan.spans || measures
     if plan.spans {
       spans = SpanRecorder(
-        plan.settings, names: names, salt: choices.word(.traceIdentity, Entities(plan.identity), 0))
+        plan.settings, names: names, isCompanion: isCompanion,
+        salt: choices.word(.traceIdentity, Entities(plan.identity), 0))
     }
     guard measures else { return }
     metrics = MetricRegistry(plan.settings, names: names)

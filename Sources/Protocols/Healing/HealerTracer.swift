@@ -1,0 +1,138 @@
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineTelemetry
+
+/// Turns the outputs of a `ClusterHealer` into metrics and one trace for each incident. The MAPE-K phases are children
+/// of the incident, and cycles without an incident have no spans.
+package struct HealerTracer: Sendable {
+  /// Distinguishes the healer's spans from those of other loops in the same process.
+  static let loop = UInt32.max
+  /// The span in which a follower keeps the last decision of its leader.
+  private static let keptDecision = SpanKey(.knowledge, 0, loop - 1)
+
+  private var incidents = IncidentTracer()
+  /// The remediation in progress. Its span is the parent of the work that the program does for it.
+  package private(set) var remediation: (span: SpanKey, subject: NodeID)?
+  /// The subject of `keptDecision` while that span is open.
+  private var keptSubject: NodeID?
+
+  package init() {}
+
+  package static func span(of incident: Incident.ID) -> SpanKey { IncidentTracer.span(of: incident, loop: loop) }
+
+  /// Sets the counters of rare events to zero, so that alert rules see their first increase.
+  package static func initializeCounters(_ system: ManagedSystem, _ telemetry: inout TelemetryEffects) {
+    for cause in system.faults { telemetry.append(.add(SeriesKey(.mapekAlerts, cause.label), 0)) }
+    for remedy in system.remedies { telemetry.append(.add(SeriesKey(.mapekRefusals, remedy.label), 0)) }
+  }
+
+  /// Records an output. Call this before acting on the output.
+  ///
+  /// - Returns: the span of the Knowledge phase if the output adds to the experience, for `ExperienceTracer.learned`.
+  @discardableResult
+  package mutating func record(
+    _ output: HealerOutput, of healer: ClusterHealer, at now: Instant, _ telemetry: inout TelemetryEffects
+  ) -> SpanKey? {
+    switch output {
+    case .report(let report):
+      startParents(of: report, &telemetry)
+      incidents.record(report, loop: Self.loop, mode: healer.loop.mode, at: now, &telemetry)
+      return recordPhases(of: report, &telemetry)
+    case .refused(let decision, _, let id):
+      recordPlan(decision.remedy, in: id, .error("refused"), &telemetry)
+      telemetry.append(.add(SeriesKey(.mapekRefusals, decision.remedy.label)))
+      return nil
+    case .decide, .step: return nil
+    }
+  }
+
+  private mutating func startParents(of report: Report, _ telemetry: inout TelemetryEffects) {
+    switch report {
+    case .diagnosed(let id, let cause, let subject) where subject == keptSubject && cause != .quorumLost:
+      telemetry.append(.start(Self.span(of: id), parent: .key(Self.keptDecision)))
+      forgetDecision(&telemetry)
+    case .began(let ticket, let remedy, let subject, let id):
+      recordPlan(remedy, in: id, .ok, &telemetry)
+      let execute = start(.execute, "execute", of: id, &telemetry)
+      let action = IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loop)
+      telemetry.append(.start(action, parent: .key(execute)))
+      // The healer refuses a second remediation only after it has begun.
+      remediation = remediation ?? (action, subject)
+    default: break
+    }
+  }
+
+  private mutating func recordPhases(of report: Report, _ telemetry: inout TelemetryEffects) -> SpanKey? {
+    switch report {
+    case .diagnosed(let id, _, _):
+      let phases = [start(.monitor, "monitor", of: id, &telemetry), start(.analyze, "analyze", of: id, &telemetry)]
+      for phase in phases { telemetry.append(.end(phase, .ok)) }
+    case .observed(let id, let symptoms):
+      guard let symptom = symptoms.first else { break }
+      telemetry.append(.annotate(span(.monitor, of: id), "mape_k.value_millionths", .integer(symptom.value)))
+      telemetry.append(.annotate(span(.monitor, of: id), "mape_k.limit_millionths", .integer(symptom.limit)))
+    case .ended(let ticket, let remedy, let subject, _, let id):
+      telemetry.append(.end(span(.execute, of: id), .ok))
+      if remediation?.span == IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loop) {
+        remediation = nil
+      }
+    case .closed(let id, _, _, _), .withdrawn(let id, _, _), .escalated(let id, _):
+      let knowledge = start(.knowledge, "knowledge", of: id, &telemetry)
+      telemetry.append(.end(knowledge, .ok))
+      return knowledge
+    default: break
+    }
+    return nil
+  }
+
+  private func recordPlan(
+    _ remedy: Remedy, in id: Incident.ID, _ status: SpanStatus, _ telemetry: inout TelemetryEffects
+  ) {
+    let plan = start(.plan, "plan", of: id, &telemetry)
+    telemetry.append(.annotate(plan, "mape_k.action_type", .text(remedy.label)))
+    telemetry.append(.end(plan, status))
+  }
+
+  private func span(_ phase: SpanType, of id: Incident.ID) -> SpanKey {
+    SpanKey(phase, UInt64(id.rawValue), Self.loop)
+  }
+
+  private func start(_ phase: SpanType, _ name: StaticText, of id: Incident.ID, _ telemetry: inout TelemetryEffects)
+    -> SpanKey
+  {
+    let key = span(phase, of: id)
+    telemetry.append(.start(key, parent: .key(Self.span(of: id))))
+    telemetry.append(.annotate(key, "mape_k.phase", .text(name)))
+    return key
+  }
+
+  // MARK: Followers
+
+  /// Keeps the trace context of a new decision in the message. If this server becomes the leader and diagnoses the
+  /// same node, its incident continues that trace.
+  package mutating func received(_ message: Message, _ telemetry: inout TelemetryEffects) {
+    guard case .appendEntries(let append) = message else { return }
+    for (offset, entry) in append.entries.enumerated()
+    where append.previousIndex &+ LogIndex(offset) >= append.commit {
+      guard !entry.isConfiguration, let decision = HealingDecision(entry.command) else { continue }
+      forgetDecision(&telemetry)
+      keptSubject = decision.subject
+      telemetry.append(.start(Self.keptDecision, parent: .incoming))
+      telemetry.append(.annotate(Self.keptDecision, "mape_k.phase", .text("knowledge")))
+      telemetry.append(.annotate(Self.keptDecision, "mape_k.action_type", .text(decision.remedy.label)))
+    }
+  }
+
+  /// Drops the kept decision if its subject is healthy or has left the cluster. Call this after each cycle.
+  package mutating func observed(_ view: ClusterView, _ telemetry: inout TelemetryEffects) {
+    guard let keptSubject else { return }
+    if let member = view[keptSubject], member.role != .spare, !member.isHealthy { return }
+    forgetDecision(&telemetry)
+  }
+
+  package mutating func forgetDecision(_ telemetry: inout TelemetryEffects) {
+    if keptSubject.take() != nil { telemetry.append(.end(Self.keptDecision, .ok)) }
+  }
+}
