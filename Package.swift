@@ -164,18 +164,19 @@ let world: [Target] = [
   target("World/World", "Primitives Telemetry Language Node RPC Storage Kernel"),
   target("World/Outcomes", "Primitives World"),
   target("World/Scenarios", "Primitives Telemetry Language Node RPC Storage World Outcomes Workloads"),
+  target("World/Groups", "Healing Scenarios"),
   .target(name: module("CVirtualTime"), path: "Sources/World/CVirtualTime"),
   target("World/Processes", "Primitives Language Node System Sockets Storage World Scenarios CVirtualTime"),
 ]
 
 let programs: [Target] = [
-  program("RaftKV", "RPC Raft Compression RaftHosting Healing"),
+  program("RaftKV", "RPC Raft Compression RaftHosting Healing Groups"),
   program("Gossip", ""),
   program("Replica", "CRDT Replication"),
-  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting Healing"),
+  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting Healing Groups"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
   .target(name: module("CClients"), path: "Sources/Programs/CClients"),
-  program("Machine", "Compression Sockets Storage Processes Healing CClients", exclude: ["Clients"]),
+  program("Machine", "Compression Sockets Storage Processes Healing Groups CClients", exclude: ["Clients"]),
 ]
 
 let experiments: [Target] = [

@@ -27,7 +27,7 @@ struct EvidenceCollector {
     case .eventually(let check):
       guard case .passed = processes?.settling?.commands[check] else { return CheckEvidence(.checks, count: 0) }
       return evidence(.checks, at: [clients.end], after: last(of: faults))
-    case .safety, .recovers, .converges, .heals, .measure, .sometimes: return service
+    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .sometimes: return service
     }
   }
 

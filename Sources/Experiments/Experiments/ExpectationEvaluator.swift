@@ -70,6 +70,7 @@ struct ExpectationEvaluator {
     case .recovers(let bound, let operations): recovers(within: bound, operations)
     case .converges(let bound): converges(within: bound)
     case .heals(let kinds, let bound): heals(kinds, within: bound)
+    case .available, .redundancy: Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked")
     case .measure(let bound): measure(bound)
     case .eventually(let check): eventually(check)
     case .sometimes(let awaited): sometimes(awaited)
@@ -297,6 +298,8 @@ extension Scenario.Expectation {
     case .recovers: "recovers"
     case .converges: "converges"
     case .heals: "heals"
+    case .available: "available"
+    case .redundancy: "redundancy"
     case .measure(let bound): bound.measure.name
     case .eventually: "eventually"
     case .sometimes: "sometimes"

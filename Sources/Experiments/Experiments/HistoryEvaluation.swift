@@ -97,7 +97,8 @@ extension Scenario {
     expectations.contains {
       switch $0 {
       case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
-      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .measure, .eventually, .sometimes:
+      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .available, .redundancy, .measure,
+        .eventually, .sometimes:
         false
       }
     }

@@ -196,6 +196,8 @@ package struct Run: Sendable {
       return nil
     }
     figures += healing?.figures ?? []
+    let group = checker.group
+    let incidents = ((healing?.incidents ?? []) + (group?.incidents ?? [])).sorted { $0.atNS < $1.atNS }
     let companion = simulation.companion as? any MeasuredCompanion
     figures += companion?.figures(until: simulation.now) ?? []
     let evaluation = HistoryEvaluation(
@@ -258,7 +260,7 @@ package struct Run: Sendable {
       scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
       findings: expected + extraFindings,
-      explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
+      explanation: explanation, proof: proof, figures: figures, incidents: incidents, group: group, marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation),
       nondeterminismReason: processes?.nondeterminismReason,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
@@ -329,6 +331,8 @@ package struct RunResult: Hashable, Sendable {
   package let figures: [Figures]
   /// The incidents that control loops reported; empty without control loops.
   package let incidents: [RunSummary.Incident]
+  /// The history of the consensus group; nil if the run did not record one.
+  package let group: GroupRecord?
   /// The count of each possible rare event, with program-specific events first.
   package let marks: [MarkCount]
   /// The abstract states that the run reached, ascending; empty unless they were requested.

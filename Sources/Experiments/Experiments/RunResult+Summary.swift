@@ -35,6 +35,7 @@ extension RunResult {
     }
     summary.faults = recording.faults
     summary.incidents = incidents
+    summary.group = group
     summary.measures = figures.filter { $0.count > 0 }.map { figures in
       var measure = Measure(
         name: figures.measure.name, unit: figures.measure.unit.rawValue, count: UInt64(figures.count),

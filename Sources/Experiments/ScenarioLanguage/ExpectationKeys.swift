@@ -11,6 +11,8 @@ struct ExpectationParameters {
   var kinds: [String] = []
   var budget = Scenario.defaultSearchBudget
   var check = EventualCheck()
+  var grace = Scenario.defaultGrace
+  var members: [String] = []
 
   private static let within = Key(
     "within", \Self.within, .positiveDuration, "The time limit for meeting the expectation."
@@ -57,6 +59,20 @@ struct ExpectationParameters {
         within
       }
     ),
+    (
+      "available", "Checks that clients are served whenever a majority is up and connected, with custom settings.",
+      Section("Settings for this check. The grace period restarts whenever a fault begins or ends.", Self()) {
+        Key(
+          "grace", \.grace, .positiveDuration, "How long an outage may last while a majority is up and connected.")
+        Key("members", \.members, .members, "The intended members, for a program that does not report them.")
+          .written { !$0.members.isEmpty }.otherwise("the servers that clients use, and their peers")
+      }
+    ),
+    (
+      "redundancy",
+      "Checks that the configured number of intact voters runs again within a time limit after a loss.",
+      Section("Settings for this check. The time limit counts only while a repair is possible.", Self()) { within }
+    ),
   ]
 
   /// The expectations that are written as a single keyword.
@@ -78,6 +94,10 @@ struct ExpectationParameters {
       ),
       ("committed_reads", "Checks that every read, even a stale one, returns a committed state.", .committedReads),
       ("equal_replicas", "Checks that all servers return the same responses to the final reads.", .equalReplicas),
+      (
+        "available", "Checks that clients are served whenever a majority of the members is up and connected.",
+        .available(grace: Scenario.defaultGrace)
+      ),
     ]
     + IsolationModel.all.map {
       (
@@ -108,6 +128,8 @@ struct ExpectationParameters {
       return text("recovers", Self(within: within, operations: operations))
     case .converges(let within): return text("converges", Self(within: within))
     case .heals(let kinds, let within): return text("heals", Self(within: within, kinds: kinds))
+    case .available(let grace, let members): return text("available", Self(grace: grace, members: members))
+    case .redundancy(let within): return text("redundancy", Self(within: within))
     case .eventually(let check): return text("eventually", Self(check: check))
     case .isolation(.without(let anomaly)): return "{without: \(anomaly.name)}"
     case .sometimes(let marks): return "{sometimes: \(CanonicalYAML.list(marks.map(\.name)))}"
@@ -129,6 +151,17 @@ struct ExpectationParameters {
 }
 
 extension Format<[String]> {
+  fileprivate static let members = Format(
+    read: { field throws(ScenarioError) in
+      var names: [String] = []
+      for element in try field.oneOrMore("node names, such as [n1, n2, n3]") {
+        let name = try element.text("a node name")
+        guard !names.contains(name) else { throw element.error("'\(name)' appears twice; expected it once") }
+        names.append(name)
+      }
+      return names
+    }, write: CanonicalYAML.list, schema: ["type": "array", "minItems": 1, "items": ["type": "string"]])
+
   fileprivate static let kinds = Format(
     read: { field throws(ScenarioError) in
       var kinds: [String] = []

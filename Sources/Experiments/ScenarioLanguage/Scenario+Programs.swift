@@ -49,7 +49,8 @@ extension Scenario {
   static let variedPrograms = programs.compactMap { $0 as? any OverridableSettings.Type }
 
   /// The measures of all registered programs.
-  package static let measures = (Measure.common + programs.flatMap { $0.about.measures } + identityMeasures)
+  package static let measures =
+    (Measure.common + programs.flatMap { $0.about.measures } + Measure.ofGroups + identityMeasures)
     .withoutDuplicates
   package static let marks = programs.flatMap { $0.about.marks } + Mark.common
 }

@@ -30,6 +30,7 @@ extension ScenarioReader {
     for element in field.inner("eventually") != nil ? [field] : try field.list("a list of expectations") {
       let expectation = try expectation(element, program, workload: workload)
       _ = try element.inner("eventually")?.inner("node")?.word(of: nodes)
+      try checkGroup(for: expectation, element, program, nodes: nodes, workload: workload)
       if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
         throw ScenarioError(
           at: element.value.location, "'\(bound.measure.name)' needs `identity`, which the scenario does not define"
@@ -99,7 +100,7 @@ extension ScenarioReader {
           }
         throw element.mismatch(expected: "a map such as \(sample)")
       }
-      if plain == .safety { return plain }
+      if plain == .safety || word == "available" { return plain }
       guard program.about.client != nil else {
         throw ScenarioError(
           at: element.keyLocation,
@@ -123,7 +124,7 @@ extension ScenarioReader {
     guard let keys = maps.first(where: { $0.name == key })?.keys else {
       return .sometimes(try marks(field, program, workload: workload))
     }
-    if key == "heals", !program.about.heals || !workload {
+    if key == "heals", program.about.heals, !workload {
       throw ScenarioError(
         at: field.keyLocation,
         "'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found '\(program.name)'"
@@ -137,7 +138,7 @@ extension ScenarioReader {
       return .eventually(try keys.read(field).check)
     }
     let checksHealth = key == "recovers" && program.processes?.hasHealthChecks == true
-    if key != "converges", !checksHealth { try requireWorkload(field, workload) }
+    if !["converges", "redundancy", "heals"].contains(key), !checksHealth { try requireWorkload(field, workload) }
     _ = try operations(field.inner("of"), program)
     let terms = try keys.read(field)
     switch key {
@@ -145,7 +146,39 @@ extension ScenarioReader {
     case "recovers": return .recovers(within: terms.within, of: terms.operations)
     case "converges": return .converges(within: terms.within)
     case "heals": return .heals(kinds: terms.kinds, within: terms.within)
+    case "available": return .available(grace: terms.grace, members: terms.members)
+    case "redundancy": return .redundancy(within: terms.within)
     default: preconditionFailure("each entry of `ExpectationParameters.maps` must have a case")
+    }
+  }
+
+  /// Rejects an expectation that needs clients or a known membership if the scenario lacks them.
+  private static func checkGroup(
+    for expectation: Scenario.Expectation, _ element: Field, _ program: Scenario.ProgramChoice, nodes: [String],
+    workload: Bool
+  ) throws(ScenarioError) {
+    let isKnown = program.settings.group(nodes: nodes.count).reportsMembership
+    func requireMembership(_ name: String) throws(ScenarioError) {
+      guard !isKnown else { return }
+      throw ScenarioError(
+        at: element.value.location,
+        "'\(name)' needs to know the voters, which '\(program.name)' does not report in this scenario; "
+          + "expected the program 'raft-kv', or 'server' or 'mesh' with `healing`")
+    }
+    switch expectation {
+    case .redundancy: try requireMembership("redundancy")
+    case .heals where !program.about.heals: try requireMembership("heals")
+    case .measure(let bound) where !program.about.measures.contains(bound.measure):
+      if Scenario.Measure.ofKnownMembers.contains(bound.measure) { try requireMembership(bound.measure.name) }
+      if bound.measure.needsOperations { try requireWorkload(element, workload) }
+    case .available:
+      try requireWorkload(element, workload)
+      guard let members = element.inner("available")?.inner("members") else { return }
+      guard !isKnown else {
+        throw members.keyError("the program '\(program.name)' reports its members; remove this key")
+      }
+      for member in try members.oneOrMore("node names") { _ = try member.word(of: nodes) }
+    default: break
     }
   }
 
@@ -182,7 +215,8 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> Scenario.MeasureBound {
     let (measure, statistic) = try figure(field)
     let possible = program.kind.measures(operations: workload)
-    guard (possible + Scenario.identityMeasures).contains(measure) else {
+    let ofGroups = Scenario.Measure.ofGroups.filter { !program.about.measures.contains($0) }
+    guard (possible + ofGroups + Scenario.identityMeasures).contains(measure) else {
       let key = program.kind.measures(operations: true).contains(measure) ? program.about.operationsKey : nil
       let reason =
         key.map { "needs \($0), which the scenario does not define" }
@@ -255,7 +289,7 @@ extension Scenario.Expectation {
     case .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: workload is Register
     case .isolation: !workload.isGenerated || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
-    case .safety, .recovers, .converges, .heals, .measure, .eventually, .sometimes: true
+    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .eventually, .sometimes: true
     }
   }
 

@@ -2,6 +2,7 @@ import FaultlineLanguage
 import FaultlineMembership
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineScenarios
 import FaultlineWorkloads
 import FaultlineWorld
 
@@ -162,13 +163,7 @@ extension MeshSettings {
   }
 
   package static let measureKeys: Section<MeshSettings>? = Section("How measures are computed.", defaults(1)) {
-    Key("utility", \.utility, Utility.keys.format, Utility.keys.explanation).written { $0.utility != Utility() }
-    Key(
-      "harm", \.measuresHarm, .flag,
-      "Whether to compute the `harm` measure, which needs an extra baseline run, even if no expectation uses it."
-    ).written {
-      $0.measuresHarm
-    }
+    ServiceScoring.keys.map { $0.within(\MeshSettings.scoring) }
   }
 
   static func defaults(_ nodes: Int) -> MeshSettings {

@@ -6,9 +6,6 @@ extension Scenario.Measure {
     "The time from a node's crash until the first live node considered it suspect or dead.")
   package static let falseDeaths = Scenario.Measure(
     "false_deaths", .count, "The number of times a node declared a live node dead.")
-  package static let diagnosisTime = Scenario.Measure(
-    "diagnosis_time", .duration,
-    "The time from the beginning of a fault until the first diagnosis that identifies it.")
   package static let healTime = Scenario.Measure(
     "heal_time", .duration, needsOperations: true,
     "The time from the start of a fault until service was restored, for faults that were healed before they ended."
@@ -16,8 +13,6 @@ extension Scenario.Measure {
   package static let healRate = Scenario.Measure(
     "heal_rate", .share, needsOperations: true,
     "The percentage of faults during which service was restored, among the fault kinds listed in `heals`.")
-  package static let falseAlarms = Scenario.Measure(
-    "false_alarms", .count, "The number of diagnoses that no injected fault explains.")
   package static let wrongActions = Scenario.Measure(
     "wrong_actions", .count, "The number of remediation actions triggered by false alarms.")
   package static let thrash = Scenario.Measure(
@@ -34,15 +29,11 @@ extension Scenario.Measure {
   package static let falseDeathsAtHealthy = Scenario.Measure(
     "false_deaths_at_healthy", .count,
     "The number of times a node declared a live node dead although no fault affected either in the previous 30 s.")
-  package static let remedies = Scenario.Measure(
-    "remedies", .count, "The number of remediation actions, excluding `release` and `scale_down`.")
   package static let remediesPerIncident = Scenario.Measure(
     "remedies_per_incident", .count, "The number of remediation actions per diagnosed fault.")
   package static let repeatedRemedies = Scenario.Measure(
     "repeated_remedies", .count,
     "The number of remediation actions that repeated an earlier action on the same node.")
-  package static let handOvers = Scenario.Measure(
-    "hand_overs", .count, "The number of incidents handed over to an operator.")
   package static let handOverTime = Scenario.Measure(
     "hand_over_time", .duration, "The time from the beginning of a fault until an operator was first alerted.")
   package static let degradedAnswers = Scenario.Measure(
@@ -55,20 +46,6 @@ extension Scenario.Measure {
     "The latency of each request, including retries. A failed request counts as at least `timeout`.")
   package static let spareTime = Scenario.Measure(
     "spare_time", .duration, "The total time that spare nodes spent in service.")
-  package static let utility = Scenario.Measure(
-    "utility", .share, needsOperations: true,
-    "The overall service quality, as a percentage of the maximum: the total score of all responses, minus "
-      + "penalties for spare nodes and disruptive remediations."
-  )
-  package static let harm = Scenario.Measure(
-    "harm", .count, needsOperations: true,
-    "The number of failed requests that succeeded in a baseline run without remediation.")
-  package static let benefit = Scenario.Measure(
-    "benefit", .count, needsOperations: true,
-    "The number of successful requests that failed in a baseline run without remediation.")
-  package static let utilityLost = Scenario.Measure(
-    "utility_lost", .share, needsOperations: true,
-    "The drop in `utility` relative to a baseline run without remediation, in percentage points. Never negative.")
   package static let healingMessages = Scenario.Measure(
     "healing_messages", .count, "The number of messages sent by the self-healing protocols.")
   package static let healingBytes = Scenario.Measure(

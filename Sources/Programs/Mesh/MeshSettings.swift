@@ -42,9 +42,7 @@ public struct MeshSettings: Hashable, Sendable {
   var keys = MeshSource.defaultKeys
   /// The retry settings; nil if retries are disabled.
   var retry: RetrySettings?
-  var utility = Utility()
-  /// Whether to run a baseline without remediation even if no expectation requires one.
-  var measuresHarm = false
+  var scoring = ServiceScoring()
   /// The cost of processing a request: its CPU time, and the bytes of memory that it holds while in progress. If
   /// `work` is nil, requests use no CPU time or memory.
   public var work: Distribution?

@@ -150,7 +150,7 @@ private struct OracleModel: Sendable {
         let serving = regular.dropLast(left) + reserve.prefix(added)
         let served =
           serving.reduce(0) { $0 + $1.served(of: demand / Double(serving.count)) } / Double(serving.count)
-        let utility = served - mesh.utility.spare.double * Double(added) / Double(regular.count)
+        let utility = served - mesh.scoring.utility.spare.double * Double(added) / Double(regular.count)
         if utility > best.utility + 1e-6 { best = (utility, Array(serving)) }
       }
     }

@@ -68,6 +68,11 @@ public struct RaftKV: Program {
     boxedServer?.value.isHealingStep == true ? boxedServer?.value.healing?.value : nil
   }
 
+  // These properties avoid the copy that `activeHealing` makes.
+  var isHealingStep: Bool { boxedServer?.value.isHealingStep == true }
+  var healingEvents: [HealerOutput] { isHealingStep ? boxedServer?.value.healing?.value.events ?? [] : [] }
+  var policyFailure: String? { boxedServer?.value.healing?.value.healer.policyFailure }
+
   /// A copy of the server state, or nil if this process is a client.
   package var server: KVServer? { boxedServer?.value }
 

@@ -9,7 +9,8 @@ extension RunSummary: Codable {
     case virtualNS = "virtual_ns"
     case readyNS = "ready_ns"
     case wallNS = "wall_ns"
-    case events, messages, operations, expectations, violations, faults, incidents, measures, marks, replay, file,
+    case events, messages, operations, expectations, violations, faults, incidents, group, measures, marks, replay,
+      file,
       artifacts
   }
 
@@ -33,6 +34,7 @@ extension RunSummary: Codable {
     try json.encode(violations, forKey: .violations)
     try json.encode(faults.map(StoredFault.init), forKey: .faults)
     if !incidents.isEmpty { try json.encode(incidents, forKey: .incidents) }
+    try json.encodeIfPresent(group, forKey: .group)
     try json.encode(ByName(measures), forKey: .measures)
     try json.encode(ByName(marks), forKey: .marks)
     try json.encodeIfPresent(verification, forKey: .verification)
@@ -77,6 +79,7 @@ extension RunSummary: Codable {
     try read(.violations, into: &violations)
     faults = try json.decodeIfPresent([StoredFault].self, forKey: .faults)?.map(\.record) ?? []
     try read(.incidents, into: &incidents)
+    try read(.group, into: &group)
     measures = try json.decodeIfPresent(ByName<Measure>.self, forKey: .measures)?.elements ?? []
     marks = try json.decodeIfPresent(ByName<MarkCount>.self, forKey: .marks)?.elements ?? []
     try read(.replay, into: &replay)

@@ -161,6 +161,8 @@ package struct RunSummary: Hashable, Sendable {
   package var faults: [FaultRecord] = []
   /// The incidents in order of diagnosis; empty if no node has a control loop.
   package var incidents: [Incident] = []
+  /// The history of the consensus group; nil if the run did not record one.
+  package var group: GroupRecord?
   /// The measures of the run. Their names are unique.
   package var measures: [Measure] = []
   /// How often each rare event occurred, and how often real programs reached each assertion that they are required

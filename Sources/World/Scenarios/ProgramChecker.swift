@@ -1,4 +1,5 @@
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineWorld
 
@@ -29,6 +30,8 @@ package protocol ProgramChecker: Checker {
   mutating func finish(at end: Instant)
   /// The report on real processes; nil if the nodes are simulated.
   var processes: ProcessReport? { get }
+  /// The history of the consensus group so far; nil if its members are unknown or were not recorded.
+  var group: GroupRecord? { get }
   /// The items, such as rumors or changes, that must propagate to all nodes.
   var spreads: [Spread] { get }
   /// Returns whether every live node must receive the item that `spread` tracks.
@@ -51,6 +54,7 @@ package protocol ProgramChecker: Checker {
 extension ProgramChecker {
   package mutating func finish(at end: Instant) {}
   package var processes: ProcessReport? { nil }
+  package var group: GroupRecord? { nil }
   package var spreads: [Spread] { [] }
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] { [] }
   package static func abstractionInterval(nodes: Int) -> Int { nodes }

@@ -56,6 +56,10 @@ package protocol ProgramSettings: Hashable, Sendable {
   func checker(_ scenario: Scenario, seed: UInt64) -> Checker
   /// Returns the settings with a node removed and later node indices decremented; nil if it cannot be removed.
   func without(node: Int) -> Self?
+  /// Describes the group that provides the service in a cluster of this size. By default, all nodes are members.
+  func group(nodes: Int) -> GroupPlan
+  /// The settings of a baseline run, in which the control loop applies no remediation; nil if there is no loop.
+  var withoutRemedies: Self? { get }
 }
 
 /// Program settings that can be overridden for individual nodes. They also support variants, which are alternative
@@ -120,6 +124,8 @@ extension ProgramSettings {
   package var usesResources: Bool { false }
   package var startsProcesses: Bool { Self.usesRealProcesses }
   package func without(node: Int) -> Self? { self }
+  package func group(nodes: Int) -> GroupPlan { GroupPlan(members: (0..<nodes).map { NodeID(UInt32($0)) }) }
+  package var withoutRemedies: Self? { nil }
 
   package static var name: String { about.name }
   package static var section: String { about.section }

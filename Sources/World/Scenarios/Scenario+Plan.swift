@@ -21,6 +21,7 @@ extension Scenario {
     plan.diskBudget = diskBudget
     plan.clockStart = clockStart
     plan.choices = choices
+    plan.recordsFaultTimeline = evaluatesGroup
     plan.stopsAtViolation = onViolation == .stop
     plan.healing = heals == .core ? .core(at: healAt) : .all
     plan.domains = FailureDomains(

@@ -250,6 +250,11 @@ package struct Scenario: Hashable, Sendable {
     /// Expects the cluster to recover from each fault of the given kinds while the fault is still active. The
     /// affected keys must be served again within the given time after the fault starts.
     case heals(kinds: [String], within: Nanoseconds)
+    /// The service must serve clients whenever a majority of its intended members has been up and connected for
+    /// `grace`. If `members` is empty, the program's settings determine them.
+    case available(grace: Nanoseconds, members: [String] = [])
+    /// After a loss, the configured number of intact voters must run again within the given time.
+    case redundancy(within: Nanoseconds)
     case measure(MeasureBound)
     case eventually(EventualCheck)
     /// Each listed rare event occurs in at least one run of a sweep. Not checked for single runs.

@@ -70,19 +70,20 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
 package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
   private let obstacles: Obstacles<P, J>
   private let largestGroup: (center: Int, members: [Int])
-  private let majority: Int
+  private let voters: [Int]
+  private var majority: Int { voters.count / 2 + 1 }
 
-  package init(_ simulation: Simulation<P, J>, _ scenario: Scenario) {
+  /// - Parameter voters: the nodes of which a majority is needed; nil for all nodes.
+  package init(_ simulation: Simulation<P, J>, _ scenario: Scenario, voters: [Int]? = nil) {
     obstacles = Obstacles(simulation: simulation, scenario: scenario)
-    largestGroup = simulation.largestConnectedGroup
-    majority = simulation.plan.nodes / 2 + 1
+    self.voters = voters ?? Array(0..<simulation.plan.nodes)
+    largestGroup = simulation.largestConnectedGroup(among: self.voters)
   }
 
   package var hasQuorum: Bool { largestGroup.members.count >= majority }
 
   package var stall: Stall {
-    let simulation = obstacles.simulation
-    let missing = (0..<simulation.plan.nodes).filter { !largestGroup.members.contains($0) }
+    let missing = voters.filter { !largestGroup.members.contains($0) }
     let reasons = missing.prefix(5).map { node -> String in
       let problem =
         obstacles.problem(with: node) ?? obstacles.problem(between: largestGroup.center, and: node) ?? "is isolated"
@@ -94,7 +95,7 @@ package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
       ? "no node is operational" : "the largest working group is \(largestGroup.members.map(obstacles.name).listed)"
     return Stall(
       sentence: "a majority was never up, connected and intact at the same time, so the group could not recover: "
-        + "\(majority) of \(simulation.plan.nodes) nodes are needed, but \(together); "
+        + "\(majority) of \(voters.count) nodes are needed, but \(together); "
         + (reasons + more).joined(separator: ", "),
       isUnavoidable: true)
   }

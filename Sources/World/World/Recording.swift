@@ -222,6 +222,8 @@ import FaultlineTelemetry
   @usableFromInline package var messages = MessageCounts()
   @usableFromInline package var incidents = IncidentCounts()
   @usableFromInline package var faults: [FaultRecord] = []
+  /// Empty unless the plan requests it.
+  package var faultTimeline = FaultTimeline()
   /// The number of random choices that each process made.
   @usableFromInline package var draws: [Draws] = []
 

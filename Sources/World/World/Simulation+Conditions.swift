@@ -89,8 +89,9 @@ extension Simulation {
   /// The largest group of healthy nodes that are all connected to one common node, called the center. Among groups
   /// of equal size, the one with the lowest-numbered center is chosen. If the group is not a majority, the cluster
   /// cannot commit anything.
-  package var largestConnectedGroup: (center: Int, members: [Int]) {
-    let groups = (0..<plan.nodes).map { (center: $0, members: connectedGroup(of: $0)) }
+  package func largestConnectedGroup(among nodes: [Int]) -> (center: Int, members: [Int]) {
+    let candidates = Set(nodes)
+    let groups = nodes.map { (center: $0, members: connectedGroup(of: $0).filter(candidates.contains)) }
     return groups.max { $0.members.count < $1.members.count } ?? (0, [])
   }
 

@@ -226,7 +226,7 @@ extension Simulation {
     if hasCompanion, !admitted.contains(number, at: now), processes[target].state != .down,
       !companionAdmits(from: delivery.from, to: target, link: number)
     {
-      drop(.unauthenticated)
+      dropUnauthenticated(on: number)
       if links.links[number].profile.transport == .stream { resetStream(of: delivery) }
       return
     }

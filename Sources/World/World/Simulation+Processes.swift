@@ -16,7 +16,10 @@ extension Simulation {
   /// Starts a new incarnation of a process and returns the state recovered from its disk.
   @usableFromInline mutating func beginIncarnation(of index: Int) -> Recovered<P.Record> {
     setState(of: index, to: processes[index].service == nil ? .up : .slow)
-    if processes[index].incarnation > 0 { processes[index].restarts += 1 }
+    if processes[index].incarnation > 0 {
+      processes[index].restarts += 1
+      recordFaultPhase()
+    }
     processes[index].startedAt = now
     let recovered = processes[index].disk.files.recovered(restarts: processes[index].restarts)
     for damagedRecord in processes[index].disk.files.damagedRecords where damagedRecord.kind != .torn {
@@ -47,6 +50,7 @@ extension Simulation {
     advanceLeak(of: index)
     setState(of: index, to: .down)
     processes[index].incarnation += 1
+    recordFaultPhase()
     processes[index].isBusy = false
     discardWork(of: index)
     processes[index].held.removeAll()

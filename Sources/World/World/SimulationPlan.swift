@@ -38,6 +38,7 @@ import FaultlineTelemetry
   /// The number of nodes that store the data, if a self-healing group moves between nodes but keeps its size. The disk
   /// budget then allows damage to a minority of this number, even with `sparesDisks`.
   package var groupSize: Int?
+  package var recordsFaultTimeline = false
   @usableFromInline package var domains = FailureDomains()
   @usableFromInline package var healing = Healing.all
   /// The clock profile of each host.

@@ -1,5 +1,6 @@
 import FaultlineControlLoop
 import FaultlineExperiments
+import FaultlineGroups
 import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives

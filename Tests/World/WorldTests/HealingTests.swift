@@ -93,7 +93,8 @@ struct HealingTests {
       #expect(condition.state == (core.contains(node) ? .up : .paused))
       #expect(condition.diskStalls != core.contains(node) && condition.clockIsFrozen != core.contains(node))
     }
-    #expect(harness.simulation.largestConnectedGroup.members == core)
+    #expect(
+      harness.simulation.largestConnectedGroup(among: Array(0..<harness.simulation.plan.nodes)).members == core)
   }
 
   @Test("After healing, neither a waiting fault nor a later one is injected")

@@ -274,6 +274,15 @@ extension ServerSettings: ProcessSettings {
     return plan
   }
 
+  /// The members are the initially present servers that clients use, and their peers that run the same command.
+  package func group(nodes count: Int) -> GroupPlan {
+    let commands = clients.flatMap(\.servers).map { program(of: $0).command }
+    let servers = nodes.indices.filter { commands.contains(program(of: $0).command) }.map { NodeID(UInt32($0)) }
+    var group = GroupPlan(members: servers.filter { !absent.contains($0) })
+    group.spares = absent
+    return group
+  }
+
   /// The names of the nodes that clients may send requests to.
   private var targetNodes: [String] {
     var seen: Set<Int> = []

@@ -28,10 +28,7 @@ package struct Baselines {
       }
     }
     let expectsHealing = scenario.expectations.contains { if case .heals = $0 { true } else { false } }
-    let boundsHarm = scenario.expectations.contains {
-      if case .measure(let bound) = $0 { [.harm, .benefit, .utilityLost].contains(bound.measure) } else { false }
-    }
-    if expectsHealing || boundsHarm || mesh.measuresHarm {
+    if expectsHealing || mesh.scoring.needsBaseline(in: scenario) {
       let own = unremediatedHistory.map { ClientRequest.all(in: $0, nodes: mesh.topology.nodes) }
       guard let requests = own ?? requests(scenario) else { return nil }
       withoutRemedies = requests

@@ -1,4 +1,5 @@
 import FaultlineControlLoop
+import FaultlineGroups
 import FaultlinePrimitives
 import FaultlineScenarios
 
@@ -84,10 +85,7 @@ extension HealingStudy {
   /// it.
   var changes: (harm: Int, benefit: Int)? {
     guard let baseline = baselines.withoutRemedies else { return nil }
-    func failures(of requests: [ClientRequest], butNotOf others: [ClientRequest]) -> Int {
-      requests.count { $0.outcome == .failed && (others.outcome(of: $0.number) ?? .failed) != .failed }
-    }
-    return (failures(of: requests, butNotOf: baseline), failures(of: baseline, butNotOf: requests))
+    return (requests.failures(notIn: baseline), baseline.failures(notIn: requests))
   }
 
   /// A description of how remediation made the service worse, or nil if it did not.
@@ -112,7 +110,7 @@ extension HealingStudy {
   func serviceFigures(spareTime: Nanoseconds, lasting duration: Nanoseconds) -> [Figures] {
     let others = mesh.topology.nodes - (mesh.healing?.spares.count ?? 0)
     let disruptive = ManagedSystem.mesh.remedies.filter(\.isDisruptive).map(\.word)
-    let utility = mesh.utility.value(
+    let utility = mesh.scoring.utility.value(
       of: requests, timeout: mesh.timeout, spares: spareTime.seconds / max(duration.seconds, 1e-9) / Double(others),
       remedies: incidents.flatMap(\.summary.actions).count {
         disruptive.contains($0.remedy) && $0.outcome != "refused"
@@ -124,7 +122,7 @@ extension HealingStudy {
     figures.append(Figures(.degradedAnswers, [Double(requests.count { $0.outcome == .degraded })]))
     figures.append(Figures(.spareTime, [Double(spareTime.count)]))
     guard let (harm, benefit) = changes,
-      let without = mesh.utility.value(of: baselines.withoutRemedies ?? [], timeout: mesh.timeout)
+      let without = mesh.scoring.utility.value(of: baselines.withoutRemedies ?? [], timeout: mesh.timeout)
     else { return figures }
     return figures + [
       Figures(.harm, [Double(harm)]), Figures(.benefit, [Double(benefit)]),

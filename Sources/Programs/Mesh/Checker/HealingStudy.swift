@@ -1,4 +1,5 @@
 import FaultlineControlLoop
+import FaultlineGroups
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -75,7 +76,7 @@ package struct HealingStudy {
       if case .diagnosed(let cause, let subject) = event.kind {
         let isTrue = isExplained(cause, subject, by: event.node, at: event.at)
         if !isTrue { falseAlarms += 1 }
-        incidents.append(IncidentRecord(event, cause, subject, names, isTrue: isTrue))
+        incidents.append(IncidentRecord(event, cause, subject, names, in: .mesh, isTrue: isTrue))
       } else if let index = incidents.lastIndex(where: { $0.has(event) }) {
         incidents[index].take(event)
       }

@@ -1,46 +1,9 @@
 import FaultlineCRDT
 import FaultlineControlLoop
+import FaultlineGroups
 import FaultlineHealing
 import FaultlinePolicies
 import FaultlinePrimitives
-
-/// An event reported by a node's control loop.
-package struct HealingEvent: Hashable, Sendable {
-  package enum Kind: Hashable, Sendable {
-    case diagnosed(Cause, NodeID)
-    /// The measured values, reported at diagnosis and again before the incident is closed.
-    case observed([SymptomObservation])
-    /// The incident was resolved (`closed`), mitigated while its fault persists (`contained`), or dropped because
-    /// it is no longer this node's responsibility (`withdrawn`).
-    case closed(Cause, NodeID)
-    case contained(Cause, NodeID)
-    case withdrawn(Cause, NodeID)
-    case began(Remedy, NodeID, against: Cause, of: NodeID)
-    case ended(Remedy, NodeID, ActionOutcome)
-    case handedOver(HandOver)
-    /// A remediation was ineffective, or a contained incident affects the service again.
-    case escalated
-    /// The node that ran the loop stopped while the incident was open.
-    case lost(Cause, NodeID)
-  }
-
-  package let at: Instant
-  /// The monitored node, followed by the node that runs the control loop for it. The two differ if a supervisor
-  /// runs the loop.
-  package let node: NodeID
-  package let host: NodeID
-  /// The incident's ID, which is unique within its control loop until `host` restarts.
-  package let incident: Incident.ID
-  package let kind: Kind
-
-  package init(at: Instant, node: NodeID, host: NodeID? = nil, incident: Incident.ID, kind: Kind) {
-    self.at = at
-    self.node = node
-    self.host = host ?? node
-    self.incident = incident
-    self.kind = kind
-  }
-}
 
 /// The checker's record of control loop reports, and of each node's registry version and shared experience.
 struct HealingView: Sendable {
@@ -48,13 +11,11 @@ struct HealingView: Sendable {
     /// The version of the node's registry.
     var version: UInt64 = 0
     var known = VersionVector()
-    /// Incidents that are not closed yet.
-    var open: [(node: NodeID, id: Incident.ID, cause: Cause, subject: NodeID)] = []
   }
 
   var isOn = false
   var nodes: ContiguousArray<NodeView>
-  var events: [HealingEvent] = []
+  var log = HealingLog()
   /// The first registry observed with each version number. Must not be iterated, because the order is
   /// nondeterministic.
   var registries: [UInt64: Registry] = [:]
@@ -82,12 +43,7 @@ struct HealingView: Sendable {
 
   /// Reports all open incidents of a stopped process as lost, and resets its view.
   mutating func end(_ process: Int, at now: Instant) {
-    for incident in nodes[process].open {
-      events.append(
-        HealingEvent(
-          at: now, node: incident.node, host: NodeID(UInt32(process)), incident: incident.id,
-          kind: .lost(incident.cause, incident.subject)))
-    }
+    log.recordCrash(of: NodeID(UInt32(process)), at: now)
     nodes[process] = NodeView()
   }
 }
@@ -102,7 +58,7 @@ extension Mesh {
 extension MeshChecker {
   /// Whether the nodes run control loops.
   package var watchesHealing: Bool { healing.isOn }
-  package var healingEvents: [HealingEvent] { healing.events }
+  package var healingEvents: [HealingEvent] { healing.log.events }
   package var healingMessages: UInt64 { healing.messages }
   package var healingBytes: UInt64 { healing.bytes }
 
@@ -145,7 +101,9 @@ extension MeshChecker {
     {
       record(MeshInvariant.policyAnswers, process, now, failure + ".")
     }
-    for (report, node) in program.reports { note(report, of: node, process, now) }
+    for (report, node) in program.reports {
+      healing.log.record(report, of: node, on: NodeID(UInt32(process)), at: now)
+    }
     if program.experienceVersion != healing.nodes[process].known {
       healing.nodes[process].known = program.experienceVersion
       compareExperience(program, process, now)
@@ -168,36 +126,6 @@ extension MeshChecker {
       record(
         MeshInvariant.lessonsAgree, process, now,
         "n\(process + 1) received the same experience updates as another node, but its state differs.")
-    }
-  }
-
-  private mutating func note(_ report: Report, of node: NodeID, _ process: Int, _ now: Instant) {
-    func add(_ id: Incident.ID, _ kind: HealingEvent.Kind) {
-      healing.events.append(
-        HealingEvent(at: now, node: node, host: NodeID(UInt32(process)), incident: id, kind: kind))
-    }
-    func close(_ id: Incident.ID) { healing.nodes[process].open.removeAll { $0.node == node && $0.id == id } }
-    switch report {
-    case .diagnosed(let id, let cause, let subject):
-      healing.nodes[process].open.append((node, id, cause, subject))
-      add(id, .diagnosed(cause, subject))
-    case .closed(let id, let cause, let subject, _):
-      close(id)
-      add(id, .closed(cause, subject))
-    case .withdrawn(let id, let cause, let subject):
-      close(id)
-      add(id, .withdrawn(cause, subject))
-    case .contained(let id, let cause, let subject, _): add(id, .contained(cause, subject))
-    case .began(_, let remedy, let subject, let id):
-      guard let incident = healing.nodes[process].open.first(where: { $0.node == node && $0.id == id }) else {
-        return
-      }
-      add(id, .began(remedy, subject, against: incident.cause, of: incident.subject))
-    case .ended(_, let remedy, let subject, let outcome, let id): add(id, .ended(remedy, subject, outcome))
-    case .observed(let id, let observations): add(id, .observed(observations))
-    case .handedOver(let id, let reason): add(id, .handedOver(reason))
-    case .escalated(let id, _): add(id, .escalated)
-    case .checked, .changedMode, .threshold: break
     }
   }
 }

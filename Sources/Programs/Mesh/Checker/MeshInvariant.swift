@@ -1,3 +1,4 @@
+import FaultlineGroups
 import FaultlineTelemetry
 
 /// The invariants that `MeshChecker` checks.
@@ -35,5 +36,5 @@ package enum MeshInvariant {
   /// al., 2011, section 2).
   package static let lessonsAgree: StaticText = "lessons-agree"
   /// A custom policy returns a valid response to every call within its timeout.
-  package static let policyAnswers: StaticText = "policy-answers"
+  package static let policyAnswers = HealingInvariant.policyAnswers
 }

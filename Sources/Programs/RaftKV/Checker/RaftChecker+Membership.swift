@@ -162,10 +162,9 @@ extension RaftChecker {
     guard !configurations.isEmpty, index > before else { return }
     let log = views[step.process].log
     for seen in configurations
-    where seen.index > before && seen.index <= index && log.hash(at: seen.index) == seen.hash
-      && seen.configuration.isSettled
-    {
-      membershipChanges += 1
+    where seen.index > before && seen.index <= index && log.hash(at: seen.index) == seen.hash {
+      committedConfigurations.append(seen.configuration)
+      if seen.configuration.isSettled { membershipChanges += 1 }
     }
   }
 }

@@ -38,6 +38,8 @@ public struct RaftChecker: Checker {
 
   /// The number of membership changes that were committed.
   package internal(set) var membershipChanges: UInt64 = 0
+  /// The configurations in the order in which they were committed.
+  var committedConfigurations: [Configuration] = []
   /// The number of completed leadership transfers. A transfer completes when a server wins an election that the
   /// previous leader asked it to start.
   package internal(set) var leadershipTransfers: UInt64 = 0

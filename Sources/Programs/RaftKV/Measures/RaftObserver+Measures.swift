@@ -1,4 +1,5 @@
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineScenarios
@@ -35,6 +36,7 @@ extension RaftObserver: ProgramChecker {
     ]
   }
 
+  package var group: GroupRecord? { groupObserver?.value.recorder.record }
   package var spreads: [Spread] { checker.spreads }
   package static var spreadTerms: SpreadTerms { SpreadTerms(item: "change", lost: .lostWrites) }
 

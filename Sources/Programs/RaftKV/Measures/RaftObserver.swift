@@ -18,6 +18,8 @@ package struct RaftObserver: Checker {
   package private(set) var leaderCrashes: UInt64 = 0
   package private(set) var splitVotes: UInt64 = 0
   package private(set) var repairs: UInt64 = 0
+  /// Nil unless the members can change or the scenario evaluates the group.
+  var groupObserver: Boxed<GroupObserver>?
   private var lastSeen: ContiguousArray<LastSeen>
   /// The initial members, which a new leader must reach.
   private let members: Set<Int>
@@ -62,6 +64,9 @@ package struct RaftObserver: Checker {
   ) {
     checker.observe(input, effects: effects, program: program, process: process, at: now)
     observedAt = now
+    if process < lastSeen.count {
+      groupObserver?.value.observe(input, program, process: process, at: now, &checker)
+    }
     let serverStatus = program.serverStatus
     if process < lastSeen.count, !lastSeen[process].isUp { lastSeen[process].isUp = true }
     if meter.awaitsContact, case .message(.raft(let message, _), _) = input, message.term == serverStatus.term {
@@ -79,6 +84,7 @@ package struct RaftObserver: Checker {
         lapsedLeases: program.lapsedLeases)
       let led = lastSeen[process].role == .leader && lastSeen[process].term == serverStatus.term
       note(seen, of: process, at: now)
+      groupObserver?.value.observe(serverStatus, of: NodeID(UInt32(process)), at: now)
       if serverStatus.role == .leader, !led { leadership.elect(process, first: serverStatus.lastIndex, at: now) }
     }
     if leadership.awaited == process, serverStatus.role == .leader {
@@ -110,6 +116,7 @@ package struct RaftObserver: Checker {
   package mutating func observeCrash(process: Int, at now: Instant) {
     checker.observeCrash(process: process, at: now)
     guard process < lastSeen.count else { return }
+    groupObserver?.value.observeCrash(of: NodeID(UInt32(process)), at: now)
     if lastSeen[process].role == .leader {
       leaderCrashes += 1
       meter.lose(process, at: now)

@@ -1,6 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineScenarios
 import FaultlineWorld
 
 /// The keys of `initial_state`, which describes what the servers have stored when the run begins.
@@ -128,5 +129,6 @@ extension RaftSettings {
   ) {
     Key("election", \.election, ElectionMeasure.keys.format, ElectionMeasure.keys.explanation)
       .written { $0.election != ElectionMeasure() }
+    ServiceScoring.keys.map { $0.within(\RaftSettings.scoring) }
   }
 }

@@ -1,3 +1,4 @@
+import FaultlineGroups
 import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
@@ -61,9 +62,31 @@ extension RaftSettings {
   }
 
   package func checker(_ scenario: Scenario, seed: UInt64) -> RaftObserver {
-    RaftObserver(
+    var observer = RaftObserver(
       servers: scenario.cluster.nodes.count, voters: voters, election: election,
       heartbeat: rules(seed: seed).timing.heartbeat)
+    if scenario.evaluatesGroup || scenario.changesMembership {
+      observer.groupObserver = Boxed(GroupObserver(scenario, healing: healing))
+    }
+    return observer
+  }
+
+  package func group(nodes: Int) -> GroupPlan {
+    let all = (0..<nodes).map { NodeID(UInt32($0)) }
+    var group = GroupPlan(members: voters ?? all)
+    group.spares = voters.map { Set(all).subtracting($0).sorted() } ?? []
+    group.loop = healing?.timeScale
+    group.reportsMembership = true
+    group.reportsDataLoss = true
+    group.scoring = scoring
+    return group
+  }
+
+  package var withoutRemedies: RaftSettings? {
+    guard let healing else { return nil }
+    var settings = self
+    settings.healing = healing.withoutRemedies
+    return settings
   }
 }
 

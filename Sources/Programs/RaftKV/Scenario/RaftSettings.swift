@@ -30,6 +30,7 @@ package struct RaftSettings: Hashable, Sendable {
   package var voters: [NodeID]?
   /// The settings of the control loop; nil if the cluster does not heal itself.
   package var healing: ClusterHealingSettings?
+  package var scoring = ServiceScoring()
   /// The CPU time of each client request; nil for the default.
   package var requestWork: Nanoseconds?
   package var begin = Begin()
@@ -144,6 +145,7 @@ extension RaftSettings {
     settings.ownVersions = ownVersions
     settings.election = election
     settings.healing = healing
+    settings.scoring = scoring
     if healing != nil { settings.voters = voters }
     self = settings
   }

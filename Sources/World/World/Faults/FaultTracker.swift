@@ -90,6 +90,7 @@ package struct ActiveFault: Hashable, Sendable {
 
   var records: [FaultRecord]
   var active: [ActiveFault] = []
+  var timeline = FaultTimeline()
   var waiting: [Waiting] = []
   var armed: [Armed] = []
   var interrupted: [InterruptedAction] = []

@@ -132,6 +132,7 @@ extension Simulation {
     if acts { found.action.fault.begin(fault, in: &self) }
     // Multi-step actions update their hosts as each step runs.
     if !isInstant, !(found.action.fault is any Action) { update(fault) }
+    recordFaultPhase()
   }
 
   /// Accounts for the memory leaked so far. Must be called before the set of active leak faults changes.
@@ -175,6 +176,7 @@ extension Simulation {
   mutating func endFault(at position: Int) -> ActiveFault {
     let ended = faults.active.remove(at: position)
     faults.records[ended.index].occurrences[ended.occurrence].until = now
+    recordFaultPhase()
     return ended
   }
 
@@ -190,6 +192,7 @@ extension Simulation {
   mutating func changeFault(_ number: UInt32, _ change: (inout ActiveFault) -> Void) -> ActiveFault? {
     guard let position = faults.active.firstIndex(where: { $0.number == number }) else { return nil }
     change(&faults.active[position])
+    recordFaultPhase()
     return faults.active[position]
   }
 
@@ -206,6 +209,7 @@ extension Simulation {
   }
 
   mutating func update(_ pattern: LinkPattern, _ cut: LinkCut?) {
+    recordFaultPhase()
     for number in links.links.indices
     where pattern.matches(from: links.links[number].from, to: links.links[number].to) {
       if cut == nil { faults.change(&links.links[number], plan.network) } else { faults.cut(&links.links[number]) }
@@ -214,6 +218,7 @@ extension Simulation {
   }
 
   mutating func update(_ host: NodeID) {
+    recordFaultPhase()
     let state = state(of: host)
     updateProcess(of: host, state)
     updateBehavior(of: host, state)

@@ -36,12 +36,14 @@ extension Simulation {
       updateBehavior(of: host, state(of: host))
     }
     releaseStalledSyncs()
+    recordFaultPhase()
   }
 
   /// Chooses the hosts to heal: all clients and a random subset of the nodes. If possible, the subset contains
   /// enough nodes with intact data to form a majority, so that a leader can be elected.
   private func drawCore() -> ContiguousArray<Bool> {
-    let majority = plan.nodes / 2 + 1
+    // A self-healing group may be on any of the nodes, so only a minority of its size may stay faulty.
+    let majority = plan.nodes - ((plan.groupSize ?? plan.nodes) - 1) / 2
     let maximum = max(majority, plan.nodes - 1)
     let size = majority + Int(choices.choose(.core, Entities(0), 0, below: UInt64(maximum - majority + 1)))
     let order = choices.permutation(plan.nodes, .core, 1) { Entities($0) }

@@ -3,22 +3,28 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 
 /// The history of one incident, built from the events that a node's control loop reports.
-struct IncidentRecord {
+package struct IncidentRecord {
   private let id: Incident.ID
-  let node: NodeID
+  package let node: NodeID
   private let host: NodeID
-  let at: Instant
-  let cause: Cause
-  let subject: NodeID
+  package let at: Instant
+  package let cause: Cause
+  package let subject: NodeID
   /// The names of the processes.
   private let names: [String]
+  private let system: ManagedSystem
   /// The incident as it appears in reports. A contained incident may still be closed later.
-  private(set) var summary: RunSummary.Incident
-  private(set) var handedOverAt: Instant?
+  package private(set) var summary: RunSummary.Incident
+  /// The alert for an operator; nil if the incident was not handed over.
+  private(set) var alert: GroupRecord.Notice?
+  package var handedOverAt: Instant? { alert.map { Instant(nanoseconds: $0.atNS) } }
 
-  var isOpen: Bool { summary.isOpen || summary.end == "contained" }
+  package var isOpen: Bool { summary.isOpen || summary.end == "contained" }
 
-  init(_ event: HealingEvent, _ cause: Cause, _ subject: NodeID, _ names: [String], isTrue: Bool) {
+  package init(
+    _ event: HealingEvent, _ cause: Cause, _ subject: NodeID, _ names: [String], in system: ManagedSystem,
+    isTrue: Bool
+  ) {
     node = event.node
     host = event.host
     at = event.at
@@ -26,15 +32,18 @@ struct IncidentRecord {
     self.cause = cause
     self.subject = subject
     self.names = names
+    self.system = system
     summary = RunSummary.Incident(
       node: names[node.index], atNS: at.nanoseconds, cause: cause.word, subject: names[subject.index],
       isTrue: isTrue)
   }
 
-  func has(_ event: HealingEvent) -> Bool { node == event.node && host == event.host && id == event.incident }
+  package func has(_ event: HealingEvent) -> Bool {
+    node == event.node && host == event.host && id == event.incident
+  }
 
   /// Applies an event that was reported after the diagnosis.
-  mutating func take(_ event: HealingEvent) {
+  package mutating func take(_ event: HealingEvent) {
     switch event.kind {
     case .diagnosed: break
     case .handedOver(let reason):
@@ -44,10 +53,12 @@ struct IncidentRecord {
         case .harmful: "every remediation would be harmful"
         case .unanswered: "no advisor responded"
         case .limit: "\(names[subject.index]) reached its remediation limit"
+        case .blocked(""): "no remediation applies"
         case .blocked(let reasons): "no remediation is safe (\(reasons))"
         case .storm(let nodes): "\(nodes) nodes need remediation at once"
         }
-      handedOverAt = event.at
+      alert = GroupRecord.Notice(
+        atNS: event.at.nanoseconds, node: summary.node, name: summary.cause, subject: summary.subject, reason: why)
       summary.handedOver = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
     // Observations are reported right after the diagnosis, and again before the incident ends.
     case .observed(let observations):
@@ -84,15 +95,27 @@ struct IncidentRecord {
     guard !observations.isEmpty else { return nil }
     return observations.map { observation in
       let series = observation.series
+      let quantity = system[series.metric].flatMap { $0.limit == nil ? nil : $0 }
       func figure(_ value: Int64) -> String {
-        series.metric == .latency ? HumanFormat.duration(value) : HumanFormat.percent(Double(value) / 10_000)
+        if let quantity { return quantity.text(ofSample: value) }
+        return series.metric == .latency ? HumanFormat.duration(value) : HumanFormat.percent(Double(value) / 10_000)
       }
       let subjectSuffix = series.subject == subject ? "" : " of \(names[series.subject.index])"
       let value = observation.value
       let limit = observation.limit
       let side = value > limit ? "above" : value < limit ? "below" : "at"
-      let name = ManagedSystem.mesh[series.metric].flatMap { $0.cause == nil ? $0.name : nil } ?? "failed calls"
+      let name =
+        quantity?.name ?? system[series.metric].flatMap { $0.cause == nil ? $0.name : nil } ?? "failed calls"
       return "\(name)\(subjectSuffix) \(figure(value)), \(side) \(figure(limit))"
     }.joined(separator: "; ")
+  }
+}
+
+extension Sensor {
+  /// Formats a sample of a quantity, which is in millionths of the sensor's unit.
+  fileprivate func text(ofSample sample: Int64) -> String {
+    if unit == "s" { return HumanFormat.duration(min(sample, .max / 1_000) * 1_000) }
+    let number = sample % 1_000_000 == 0 ? "\(sample / 1_000_000)" : "\(Double(sample / 1_000) / 1_000)"
+    return unit.isEmpty ? number : "\(number) \(unit)"
   }
 }
