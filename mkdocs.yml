@@ -109,7 +109,7 @@ nav:
           - docs/reference/raft.md
           - docs/reference/mesh.md
           - docs/reference/healing.md
-          - reference/cluster-healing.md
+          - docs/reference/cluster-healing.md
           - docs/reference/policy-protocol.md
           - docs/reference/crdt.md
           - docs/reference/identity.md
