@@ -12,7 +12,8 @@ ROOT = HERE.parents[1]
 PYTHON = "/usr/bin/python3"
 # The clients that can talk to app/server.py. `http` is the only built-in one.
 OWN_CLIENTS = ["lines", "maelstrom", "commands", "reporting", "http", "library"]
-ALIASES = ["commands", "txn-list-append", "txn-rw-register"]
+CLIENT_ALIASES = ["mysql"]
+WORKLOAD_ALIASES = ["commands", "txn-list-append", "txn-rw-register"]
 RESTARTING_MODES = ["crash-loop", "crashes-on-request"]
 # The shell command that replaces a real server's restart in each failure mode.
 INSTEAD_OF_RESTART = {
@@ -41,9 +42,10 @@ def install(directory):
     app = directory / "root/app"
     shutil.copytree(HERE / "app", app)
     shutil.copy(ROOT / "Sources/Programs/Machine/Clients/faultline_client.py", app)
+    subprocess.check_call([PYTHON, "-m", "compileall", "-bq", "server.py", "library_client.py"], cwd=app)
     directory.chmod(0o755)
     listing = (
-        "import encodings.ascii, encodings.utf_8, socket, sys, maelstrom, store;"
+        "import encodings.ascii, encodings.utf_8, sys, fast_start, maelstrom, store;"
         "print(*[getattr(module, name, '') for module in sys.modules.values() for name in ('__file__', '__cached__')])"
     )
     modules = subprocess.check_output([PYTHON, "-S", "-c", listing], cwd=app, text=True, env={}).split()
@@ -69,7 +71,7 @@ def client_settings(cell, app):
     return {
         "lines": {"command": shell + ["lines"]},
         "reporting": {"command": shell + ["reporting", "${number}"]},
-        "library": {"command": ["python3", "-SB", f"{app}/library_client.py"]},
+        "library": {"command": [PYTHON, "-SB", f"{app}/library_client.pyc"]},
         "http": {"builtin": "http"},
         "commands": {
             "get": once("get", "${key}"),
@@ -83,10 +85,10 @@ def client_settings(cell, app):
 
 def real_cluster(cell):
     """Returns the cluster from a built-in client's scenario, modified so that nodes misbehave on restart."""
-    name = "mariadb" if cell.client == "mysql" else cell.client
-    cluster = YAML(typ="safe").load((ROOT / f"scenarios/servers/workloads/{name}.yaml").read_text())["cluster"]
+    cluster = YAML(typ="safe").load((ROOT / f"scenarios/servers/workloads/{cell.client}.yaml").read_text())[
+        "cluster"
+    ]
     server = cluster["server"]
-    server["client"]["builtin"] = cell.client
     server["command"] = (
         f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"
     )
@@ -94,7 +96,7 @@ def real_cluster(cell):
     cluster["nodes"] = 1
     # MariaDB does not sync the files that its first start creates.
     server["ready"]["after_init"] = "sync"
-    if name == "mongodb":
+    if cell.client == "mongodb":
         del server["directory"]
         server["init"] = ["python3", "-c", INITIATE_MONGODB]
     # One node has no failover.
@@ -123,7 +125,7 @@ def scenario(cell):
     if cell.format == "compose":
         service = {
             "image": "./root",
-            "command": ["python3", "-SB", "/app/server.py"],
+            "command": ["/bin/sh", "/app/server.sh"],
             "working_dir": "/data",
             "environment": environment,
             "restart": "always" if restarts else "no",
@@ -131,11 +133,11 @@ def scenario(cell):
         settings["client"] = client_settings(cell, "/app") | ({} if cell.client == "http" else {"image": "./root"})
         return {"name": "sabotage", "services": {"n1": service, "n2": service}, "x-faultline": settings}
     if cell.client == "maelstrom":
-        command = [PYTHON, "-SB", "root/app/server.py", "maelstrom", cell.workload]
+        command = ["/bin/sh", "root/app/server.sh", "maelstrom", cell.workload]
         cluster = {"nodes": 1, "program": {"command": command, "environment": environment}}
     elif cell.client in OWN_CLIENTS:
         server = {
-            "command": ["python3", "-SB", "/scenario/root/app/server.py"],
+            "command": ["/bin/sh", "/scenario/root/app/server.sh"],
             "environment": environment,
             "ready": {"port": 80},
             "on_exit": "restart" if restarts else "violation",

@@ -101,12 +101,16 @@ class Matrix:
         self.program, self.directory = program, directory
         schema = json.loads(subprocess.check_output([program, "schema"]))["properties"]
         self.workloads = [
-            name for name in schema["workload"]["properties"]["type"]["enum"] if name not in fixtures.ALIASES
+            name
+            for name in schema["workload"]["properties"]["type"]["enum"]
+            if name not in fixtures.WORKLOAD_ALIASES
         ]
         built_in = schema["cluster"]["properties"]["server"]["properties"]["client"]["properties"]["builtin"][
             "enum"
         ]
-        self.clients = list(dict.fromkeys(fixtures.OWN_CLIENTS + built_in))
+        self.clients = fixtures.OWN_CLIENTS + [
+            name for name in built_in if name not in fixtures.OWN_CLIENTS + fixtures.CLIENT_ALIASES
+        ]
         fixtures.install(directory)
 
     def faultline(self, command, cell, *options):

@@ -1,7 +1,8 @@
 """A client on top of `faultline_client`, which builds the workloads from reads and conditional writes."""
 
-import json
-import socket
+from fast_start import connect, json, send
+
+import _socket
 
 from faultline_client import Conflict, Failed, OptimisticClient, serve
 
@@ -11,10 +12,10 @@ ON_SERVER = "echo", "broadcast", "total-queue", "lock", "fenced-lock", "watch"
 
 class LibraryClient(OptimisticClient):
     def connect(self):
-        self.stream = socket.create_connection((self.server, 80)).makefile("rw")
+        self.stream = connect(self.server)
 
     def call(self, **request):
-        print(json.dumps(request | {"client": socket.gethostname()}), file=self.stream, flush=True)
+        send(self.stream, json.dumps(request | {"client": _socket.gethostname()}) + "\n")
         outcome = json.loads(self.stream.readline())
         if outcome["type"] == "ok":
             return outcome["value"]

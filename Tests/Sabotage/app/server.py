@@ -4,15 +4,22 @@ n1 stores the data, and n2 forwards requests to n1. A request is one line of Fau
 With the argument `maelstrom`, a single node reads Maelstrom's messages from standard input instead.
 
 The variable SABOTAGE selects a failure mode of matrix.py. It takes effect when a node restarts, except for `hangs-later`.
+server.sh has the modes in which the server does not start.
 """
 
+from fast_start import connect, json, send
+
+import _socket
 import _thread
 import os
 import sys
 import time
 
+from store import Conflict, Store
+
 FOREVER = 1e6
-REQUESTS_BEFORE_HANG = 12
+# Every kind of operation must succeed first, or the failure cannot be distinguished from a misconfigured scenario.
+SECONDS_BEFORE_HANG = 1
 DEAD_KEYS = ("k1", 1, "1")
 GARBAGE = "39######"
 
@@ -21,22 +28,9 @@ log = open("log", "a+b", buffering=0)
 os.fsync(log.fileno())
 os.fsync(os.open(".", os.O_RDONLY))
 sabotage = os.environ["SABOTAGE"] if has_restarted or os.environ["SABOTAGE"] == "hangs-later" else "none"
-if sabotage == "hangs-at-start":
-    time.sleep(FOREVER)
-if sabotage in ("exits", "crash-loop"):
-    sys.exit("fatal: cannot recover")
-if sabotage == "exits-with-0":
-    sys.exit()
-
-# These imports are slow, and the failure modes above do not need them.
-import json
-import socket
-
-from store import Conflict, Store
-
-is_gateway = socket.gethostname() == "n2"
+is_gateway = _socket.gethostname() == "n2"
 mutex = _thread.allocate_lock()
-requests = 0
+hangs_at = None
 data = {}
 log.seek(0)
 for record in [] if sabotage == "loses-everything" else reversed(log.read().split(b"\n")):
@@ -63,17 +57,17 @@ def execute(request):
 
 def forward(request):
     try:
-        with socket.create_connection(("n1", 80)) as connection:
-            connection.sendall(json.dumps(request).encode() + b"\n")
-            return json.loads(connection.makefile().readline())
+        with connect("n1") as stream:
+            send(stream, json.dumps(request) + "\n")
+            return json.loads(stream.readline())
     except (OSError, ValueError) as error:
         return {"type": "fail" if isinstance(error, ConnectionRefusedError) else "info", "error": "n1 is unavailable"}
 
 
 def respond(request):
-    global requests
-    requests += 1
-    if sabotage == "never-responds" or sabotage == "hangs-later" and requests > REQUESTS_BEFORE_HANG:
+    global hangs_at
+    hangs_at = hangs_at or time.monotonic() + SECONDS_BEFORE_HANG
+    if sabotage == "never-responds" or sabotage == "hangs-later" and time.monotonic() > hangs_at:
         time.sleep(FOREVER)
     if sabotage == "crashes-on-request":
         os._exit(1)
@@ -97,13 +91,13 @@ def respond_to_http(line, stream):
     return f"HTTP/1.1 {200 if outcome['type'] == 'ok' else 503} -\r\nContent-Length: {len(body)}\r\n\r\n{body}"
 
 
-def handle(connection):
-    with connection, connection.makefile("rb") as stream:
+def handle(descriptor):
+    with open(descriptor, "rb") as stream:
         try:
             for line in [] if sabotage == "closes-connections" else stream:
                 is_json = line.startswith(b"{")
                 reply = json.dumps(respond(json.loads(line))) + "\n" if is_json else respond_to_http(line, stream)
-                connection.sendall(reply.encode())
+                send(stream, reply)
         except (OSError, ValueError):
             pass
 
@@ -112,6 +106,9 @@ if sys.argv[1:2] == ["maelstrom"]:
     import maelstrom
 
     maelstrom.serve(sys.argv[2], respond)
-listener = socket.create_server(("", 80))
+listener = _socket.socket()
+listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
+listener.bind((b"", 80))
+listener.listen()
 while True:
-    _thread.start_new_thread(handle, (listener.accept()[0],))
+    _thread.start_new_thread(handle, (listener._accept()[0],))
