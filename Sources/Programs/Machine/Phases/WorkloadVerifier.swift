@@ -139,9 +139,11 @@ final class WorkloadVerifier: ServiceVerifier {
   /// How long to wait for replication before the final reads start. The wait is needed because some checkers
   /// tolerate stale reads during the workload, but require even the first final read to return all data.
   private var replicationPause: Nanoseconds {
+    guard !reads.isEmpty else { return .zero }
+    // A read that starts at the instant at which a write completes is concurrent with it, and may miss it.
+    let minPause = Nanoseconds.milliseconds(1)
     let isReplicated = scenario.cluster.nodes.count > 1
-    return isReplicated && !reads.isEmpty && !(workload is Register)
-      ? max(.seconds(1), scenario.duration / 10) : .zero
+    return isReplicated && !(workload is Register) ? max(.seconds(1), scenario.duration / 10) : minPause
   }
 
   private var comparesReplicas: Bool { scenario.expectations.contains(.equalReplicas) }

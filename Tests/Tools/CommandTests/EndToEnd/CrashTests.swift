@@ -93,6 +93,18 @@ struct CrashTests {
     }
   }
 
+  @Test("`crashes` fails even if it stops early and writes no report, and a rerun completes the work")
+  func failFast() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: 'test -e a && exit 1; sleep 1; touch a b c d; sleep 999'}")
+    let first = try workspace.faultline("crashes", "run.yaml", "--fail-fast", "--no-report", "--jobs", "1")
+    #expect(first.status == 1 && first.text.contains("were not run"), "\(first.text)")
+    #expect(try workspace.file("cause-1.yaml").isEmpty)
+    let second = try workspace.faultline("crashes", "run.yaml", "--shrink", "1ms")
+    #expect(second.status == 1 && second.text.contains("have a result"), "\(second.text)")
+    #expect(try !workspace.file("cause-1.yaml").isEmpty)
+  }
+
   @Test("A program may exit after a short write, and file size is limited")
   func shortWrite() throws {
     let program =

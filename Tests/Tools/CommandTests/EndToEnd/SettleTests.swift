@@ -129,6 +129,31 @@ struct SettleTests {
     expect(try workspace.run("expect=[linearizable]"), exits: 1, saying: message)
   }
 
+  @Test("A final read must observe the write that completed immediately before it")
+  func lastWrite() throws {
+    let client = """
+      import json, socket, sys
+      stream = socket.create_connection(("n1", 6379)).makefile("rw")
+      for operation in map(json.loads, sys.stdin):
+          amount = 0 if "probe" in operation else operation.get("value") or 0
+          print("incrby counter", amount, file=stream, flush=True)
+          print(json.dumps({"type": "ok", "value": int(stream.readline()[1:])}), flush=True)
+      """
+    let workspace = try Workspace(
+      Self.cluster(client: "{command: python3 -S /scenario/client.py}"), "settle: {within: 1s}",
+      "workload: {type: g-counter, clients: 1, think: 100ms, stop: 1s}", Self.crash, files: ["client.py": client])
+    expect(try workspace.run(), exits: 1)
+    expect(try workspace.run("faults=[]"), exits: 0)
+  }
+
+  @Test("A job that may be hung does not pass if the baseline run fails")
+  func failedBaseline() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {on_exit: finish, command: 'test -e old && sleep 9999; touch old; sleep 5; exit 1'}",
+      Self.crash)
+    expect(try workspace.run(), exits: 2, saying: "there is no baseline to compare with")
+  }
+
   @Test("It is a violation if one of two identical servers rejects writes forever")
   func readOnlyServer() throws {
     let workspace = try Workspace(
@@ -234,6 +259,7 @@ struct SettleTests {
     let workspace = try Workspace(
       "nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}}")
     expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3"), exits: 2, saying: "no failover was tested")
+    expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--no-report"), exits: 2)
     expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--set", "settle.skip=failover"), exits: 0)
   }
 
@@ -294,5 +320,16 @@ struct SettleTests {
     expect(result, exits: 1)
     #expect(result.text.matches(of: /n1: (\w) has 0 of/).map(\.1) == (isCause ? ["c"] : []), "\(result.text)")
     #expect(try !workspace.faultline("run", "run.yaml", "--no-diagnosis").text.contains("has 0 of"))
+  }
+
+  @Test(
+    "If several nodes lose the same file, the verdict names the loss on the failed node", arguments: ["n1", "n2"])
+  func blamedNode(first: String) throws {
+    let recovery = "test ${name} = \(first) || sleep 1; test -s id || exit 1"
+    let workspace = try Workspace(
+      "nodes: 2, server: {command: 'if [ -e id ]; then \(recovery); else touch id; sync; echo x >id; fi; sleep 999'}",
+      "faults: [{at: 1s, for: 1s, power: all, keeps: nothing}]")
+    let result = try workspace.run()
+    #expect(result.text.matches(of: /(n\d): id has 0 of/).map { String($0.1) } == [first], "\(result.text)")
   }
 }
