@@ -87,6 +87,19 @@ private struct LossSearch {
   /// Hildebrandt, 2002).
   private mutating func minimize() throws(Interrupted) {
     var subjects = losses.map(\.subject)
+    // An error often names the damaged file. Trying that file first saves most of the runs.
+    let error = best.violations.first?.detail ?? best.findings.first { $0.outcome == .violated }?.detail ?? ""
+    let words = Set(error.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) })
+    let suspects = subjects.filter { subject in
+      let fileName = subject.split { $0 == " " || $0 == "/" }.last
+      return fileName.map(words.contains) ?? false
+    }
+    if !suspects.isEmpty, suspects != subjects, case let result = try run(losing: suspects),
+      result.violatedCheck == best.violatedCheck
+    {
+      best = result
+      subjects = suspects
+    }
     var size = subjects.count
     while size > 1 {
       size = (min(size, subjects.count) + 1) / 2

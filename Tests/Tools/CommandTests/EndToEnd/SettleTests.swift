@@ -332,4 +332,16 @@ struct SettleTests {
     let result = try workspace.run()
     #expect(result.text.matches(of: /(n\d): id has 0 of/).map { String($0.1) } == [first], "\(result.text)")
   }
+
+  @Test(
+    "A file that the error names is tried first, but is blamed only if its loss causes the failure",
+    arguments: [("test -s a -a -s b", "a", "a"), ("test -s a -a -s b", "b", "b"), ("test -s a", "b", "a")])
+  func namedFile(check: String, named: String, blamed: String) throws {
+    let recovery = "\(check) || { echo error in \(named); exit 1; }"
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: 'if [ -e a ]; then \(recovery); else touch a b; sync; echo x | tee a b; fi; sleep 999'}",
+      "faults: [{at: 1s, for: 1s, power: n1, keeps: nothing}]")
+    let result = try workspace.run()
+    #expect(result.text.matches(of: /n1: (\w) has 0 of/).map { String($0.1) } == [blamed], "\(result.text)")
+  }
 }
