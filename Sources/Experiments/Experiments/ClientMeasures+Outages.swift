@@ -29,7 +29,7 @@ extension ClientMeasures {
   }
 
   /// Returns the operation classes: writes, reads, and then any others in order of first occurrence.
-  private func classes(of operations: [Operation]) -> [StaticText] {
+  func classes(of operations: [Operation]) -> [StaticText] {
     var classes: [StaticText] = ["write", "read"]
     for operation in operations where !classes.contains(operation.operationClass) {
       classes.append(operation.operationClass)

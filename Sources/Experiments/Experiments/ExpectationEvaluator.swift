@@ -11,6 +11,10 @@ struct ExpectationEvaluator {
   let clients: ClientMeasures
   /// The self-healing report; nil if the program does not repair faults.
   let healing: HealingReport?
+  /// The evaluation of the group; nil if the scenario does not ask for one.
+  let group: GroupStudy?
+  /// Whether a search generated the faults.
+  let hasRandomFaults: Bool
   let violations: [Violation]
   /// Whether a process was stopped because it exceeded one of Faultline's own limits.
   let hitLimit: Bool
@@ -69,12 +73,20 @@ struct ExpectationEvaluator {
           ?? .inconclusive(""))
     case .recovers(let bound, let operations): recovers(within: bound, operations)
     case .converges(let bound): converges(within: bound)
-    case .heals(let kinds, let bound): heals(kinds, within: bound)
-    case .available, .redundancy: Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked")
+    case .heals(let kinds, let bound) where healing != nil: heals(kinds, within: bound)
+    case .heals(let kinds, let bound):
+      group?.redundancy?.finding(healing: kinds, within: bound) ?? unknownMembers(expectation)
+    case .available(let grace, _): group?.availability.finding(grace: grace) ?? unknownMembers(expectation)
+    case .redundancy(let bound):
+      group?.redundancy?.finding(within: bound, hasRandomFaults: hasRandomFaults) ?? unknownMembers(expectation)
     case .measure(let bound): measure(bound)
     case .eventually(let check): eventually(check)
     case .sometimes(let awaited): sometimes(awaited)
     }
+  }
+
+  private func unknownMembers(_ expectation: Scenario.Expectation) -> Finding {
+    Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked: the members were not recorded")
   }
 
   /// Reports how many of the expected rare events occurred in this run. The expectation as a whole spans many runs,

@@ -62,7 +62,9 @@ extension RunResult {
       return FailureFingerprint(check: violated.name, role: proof.name, detail: "")
     }
     // A failure that also occurs without faults is a different bug.
-    if DefaultCheck(rawValue: violated.name) != nil || violated.name == "eventually" {
+    if DefaultCheck(rawValue: violated.name) != nil
+      || ["eventually", "available", "redundancy"].contains(violated.name)
+    {
       let hadFaults = recording.faults.contains { !$0.occurrences.isEmpty }
       return FailureFingerprint(check: violated.name, role: "", detail: hadFaults ? "" : "without a fault")
     }

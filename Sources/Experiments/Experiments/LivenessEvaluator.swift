@@ -88,7 +88,8 @@ struct LivenessEvaluator {
   /// cause.
   func downgrade(_ finding: Finding) -> Finding {
     guard finding.outcome == .violated, let report = processes?.settling else { return finding }
-    let isPermanent = finding.name == "eventually" || finding.name == "recovers" && !report.failures.isEmpty
+    let isPermanent =
+      finding.name == "eventually" || ["recovers", "available"].contains(finding.name) && !report.failures.isEmpty
     guard isPermanent, let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause
     else { return finding }
     return Finding(name: finding.name, outcome: .inconclusive, detail: "\(finding.detail) (\(alternativeCause))")

@@ -25,15 +25,22 @@ extension Run {
     let deadline: Instant
     let shouldContinue: () -> Bool
 
+    private func quorumLoss<P, J: ProgramChecker>(in simulation: Simulation<P, J>) -> QuorumLoss<P, J> {
+      // A mesh serves requests without its group.
+      let group = scenario.cluster.program.about.heals ? nil : simulation.checker.group
+      let voters = group?.memberships.last.map { scenario.nodes(named: $0.voters).map(\.index) }
+      return QuorumLoss(simulation, scenario, voters: voters)
+    }
+
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> StallDiagnosis where J.Watched == P {
       var hadQuorum = false
       guard simulation.run(until: heal, while: shouldContinue) != nil else { return .interrupted }
       for check in 1...Self.quorumChecks {
         let moment = deadline - (deadline - heal) / Self.quorumChecks * (Self.quorumChecks - check)
         guard simulation.run(until: moment, while: shouldContinue) != nil else { return .interrupted }
-        hadQuorum = hadQuorum || QuorumLoss(simulation, scenario).hasQuorum
+        hadQuorum = hadQuorum || quorumLoss(in: simulation).hasQuorum
       }
-      return .read(hadQuorum ? J.stall(in: simulation, scenario) : QuorumLoss(simulation, scenario).stall)
+      return .read(hadQuorum ? J.stall(in: simulation, scenario) : quorumLoss(in: simulation).stall)
     }
   }
 }

@@ -28,5 +28,23 @@ extension TerminalReport {
     }
     let rest = summary.incidents.count - Self.maxIncidents
     if rest > 0 { terminal.line([StyledText("and \(rest) more, in summary.json", .faint)], indent: 4) }
+    // The alerts of the incidents above are already shown.
+    let shown = summary.incidents.prefix(Self.maxIncidents).contains { $0.handedOver != nil }
+    for (what, notices) in [
+      ("refused", summary.group?.refusals ?? []), ("alert:", shown ? [] : summary.group?.alerts ?? []),
+    ] {
+      let first = notices.prefix(Self.maxIncidents / 3)
+      for notice in first {
+        terminal.line(
+          [
+            StyledText("! ", .warning),
+            StyledText("\(notice.node)\u{A0}at\u{A0}\(HumanFormat.duration(notice.atNS)) ", .faint),
+            StyledText("\(what) \(notice.name.inWords) of \(notice.subject)", .strong),
+            StyledText(" — \(notice.reason)"),
+          ], hanging: 4)
+      }
+      guard notices.count > first.count else { continue }
+      terminal.line([StyledText("and \(notices.count - first.count) more, in summary.json", .faint)], indent: 4)
+    }
   }
 }

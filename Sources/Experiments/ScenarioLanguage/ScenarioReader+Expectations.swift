@@ -163,7 +163,7 @@ extension ScenarioReader {
       throw ScenarioError(
         at: element.value.location,
         "'\(name)' needs to know the voters, which '\(program.name)' does not report in this scenario; "
-          + "expected the program 'raft-kv', or 'server' or 'mesh' with `healing`")
+          + "expected the program 'raft-kv', 'server' with `membership`, or 'mesh' with `healing`")
     }
     switch expectation {
     case .redundancy: try requireMembership("redundancy")

@@ -23,15 +23,5 @@ struct DelayBounds {
 }
 
 extension PlannedFault {
-  /// The longest time that a sync or a message can take if it begins during this fault. It can exceed the length of the fault.
-  fileprivate var longestWait: Nanoseconds {
-    let waits: [Distribution?] =
-      switch actions.first?.fault {
-      case let latency as AddedLatency: [.constant(latency.added)]
-      case let disk as DiskFault: [disk.change.write, disk.change.sync]
-      case let link as LinkFault: [link.change.latency, link.change.reorderDelay]
-      default: []
-      }
-    return waits.reduce(.zero) { $0 + ($1?.limit ?? .zero) }
-  }
+  fileprivate var longestWait: Nanoseconds { actions.first?.longestWait ?? .zero }
 }

@@ -266,6 +266,8 @@ extension Scenario {
   /// Returns the scenario without the node at the given index. Later nodes are renumbered, and settings that apply
   /// only to the removed node are dropped.
   fileprivate func without(node: Int) -> Scenario {
+    // Removing a node would change the meaning of the names.
+    for case .available(_, let members) in expectations where !members.isEmpty { return self }
     // A latency matrix has a row for each node.
     guard network.matrix == nil, let settings = cluster.program.settings.without(node: node) else { return self }
     func moved(_ host: NodeID) -> NodeID? {

@@ -315,7 +315,7 @@ extension HostileInput {
     .init(
       "healing of raft-kv",
       expect("[{heals: {kinds: [crash], within: 2s}}]"),
-      "5:11: 'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found 'raft-kv'"),
+      "5:9: 'heals': the scenario has no fault of kind 'crash'"),
     .init(
       "healing of a mesh without requests",
       "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, program: mesh}\n"

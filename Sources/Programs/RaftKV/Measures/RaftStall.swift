@@ -9,15 +9,17 @@ import FaultlineWorld
 struct RaftStall {
   private let simulation: Simulation<RaftKV, RaftObserver>
   private let obstacles: Obstacles<RaftKV, RaftObserver>
-  private let nodes: Range<Int>
+  private let nodes: [Int]
   /// The nodes that must make progress. Other nodes are considered only if they block these nodes.
   private let requiredNodes: [Int]
 
   init(_ simulation: Simulation<RaftKV, RaftObserver>, _ scenario: Scenario) {
     self.simulation = simulation
     obstacles = Obstacles(simulation: simulation, scenario: scenario)
-    nodes = 0..<simulation.plan.nodes
-    requiredNodes = simulation.healedCore ?? Array(nodes)
+    // Spares play no part in a stall.
+    let members = simulation.checker.group?.memberships.last.map { $0.voters + $0.outgoing + $0.learners }
+    nodes = (0..<simulation.plan.nodes).filter { members?.contains(scenario.cluster.nodes[$0]) ?? true }
+    requiredNodes = simulation.healedCore?.filter(nodes.contains) ?? nodes
   }
 
   var stall: Stall { Stall(sentence: leader.map(waits) ?? leaderlessReason, isUnavoidable: false) }
@@ -73,7 +75,7 @@ struct RaftStall {
 
   /// Explains why client operations do not complete even though the leader has committed all its entries.
   private func silence(_ leader: Int) -> String {
-    let clients = nodes.upperBound..<simulation.plan.programs.count
+    let clients = simulation.plan.nodes..<simulation.plan.programs.count
     let cut = clients.compactMap { client -> String? in
       let problem = obstacles.problem(with: client) ?? obstacles.problem(between: leader, and: client)
       return problem.map { "\(name(client)) \($0)" }

@@ -104,8 +104,9 @@ extension Scenario {
   /// - Lease reads depend on them for correctness.
   /// - With membership changes, a server that is unaware of its removal would otherwise keep deposing leaders.
   /// - With `heal: core`, a leader that remains isolated would otherwise never step down.
+  /// - A control loop needs a leader that steps down when it loses its majority.
   package var keepsLeaders: Bool {
     let leases = workload?.reads[Int(ReadMode.lease.rawValue)] ?? 0
-    return leases > 0 || changesMembership || heals == .core
+    return leases > 0 || changesMembership || heals == .core || cluster.raft?.healing != nil
   }
 }

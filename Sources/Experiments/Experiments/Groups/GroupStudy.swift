@@ -1,0 +1,94 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Evaluates a group of servers against the faults that were actually injected. It works for any program.
+struct GroupStudy {
+  /// How long after a fault a diagnosis is still attributed to it. Some sensors count the events of the last minute.
+  private static let symptomLifetime = Nanoseconds.seconds(60)
+
+  private let clients: ClientMeasures
+  private let plan: GroupPlan
+  private let impairments: [Impairment]
+  private let states: [GroupState]
+  /// The checker's record, in which the false alarms are marked; nil if the members are unknown.
+  private(set) var record: GroupRecord?
+
+  /// Returns nil if the scenario neither has a loop nor asks for an evaluation.
+  init?(_ clients: ClientMeasures, _ record: GroupRecord?) {
+    guard clients.scenario.evaluatesGroup else { return nil }
+    self.clients = clients
+    self.record = record
+    var plan = clients.scenario.group
+    for case .available(_, let members) in clients.scenario.expectations where !members.isEmpty {
+      plan.members = clients.scenario.nodes(named: members)
+    }
+    self.plan = plan
+    impairments = ImpairmentCollector(clients: clients, plan: plan, record: record).all
+    var members = IntendedMembers(clients, plan, record, impairments)
+    states = members.states()
+    for (index, incident) in (record?.incidents ?? []).enumerated() {
+      let isTrue = isExplained(incident)
+      self.record?.incidents[index].isTrue = isTrue
+    }
+  }
+
+  var availability: AvailabilityCheck { AvailabilityCheck(clients, plan, states) }
+  var redundancy: RedundancyCheck? { record == nil ? nil : RedundancyCheck(clients, plan, states) }
+
+  /// The measures of the group, except for those of `ServiceComparison`.
+  var figures: [Figures] {
+    var figures = redundancy?.figures ?? []
+    if !clients.operations.isEmpty {
+      figures.append(Figures(.majorityUnavailability, [Double(availability.unavailability.count)]))
+    }
+    guard let record else { return figures }
+    let promoted = zip(record.memberships, record.memberships.dropFirst()).flatMap {
+      Set($1.voters).subtracting($0.voters)
+    }
+    let counts: [(Scenario.Measure, Int)] = [
+      (.remedies, record.incidents.flatMap(\.actions).count { $0.outcome != "refused" }),
+      (.replacements, promoted.count),
+      (.refusedRemedies, record.refusals.count), (.handOvers, record.alerts.count),
+      (.falseAlarms, record.incidents.count { !$0.isTrue }),
+    ]
+    return figures + [Figures(.diagnosisTime, diagnosisTimes(of: record.incidents))]
+      + counts.map { Figures($0, [Double($1)]) }
+  }
+
+  /// Returns the indices of the impairments of an incident's subject, including those that ended up to `lag` earlier.
+  private func causes(of incident: RunSummary.Incident, lag: Nanoseconds) -> [Int] {
+    guard !states.isEmpty else { return [] }
+    let time = Instant(nanoseconds: incident.atNS)
+    let members = states[...].state(at: time).members
+    // A loop names its own node in a diagnosis of the whole group, such as a lost quorum.
+    let subjects =
+      clients.scenario.nodes(named: [incident.subject]) + (incident.subject == incident.node ? members : [])
+    let peers = members + clients.scenario.nodes(named: [incident.node])
+    return impairments.indices.filter { index in
+      let times = impairments[index].times
+      guard times.lowerBound <= time, times.upperBound > time - lag else { return false }
+      return subjects.contains { impairments[index].affects($0, peers: peers) }
+    }
+  }
+
+  private func isExplained(_ incident: RunSummary.Incident) -> Bool {
+    // A certificate ages because of a fault in the identity system, long before a link fails.
+    if incident.cause.hasPrefix("identity_") { return clients.hadFaults }
+    return !causes(of: incident, lag: Self.symptomLifetime).isEmpty
+  }
+
+  private func diagnosisTimes(of incidents: [RunSummary.Incident]) -> [Double] {
+    var diagnosed: Set<Int> = []
+    var times: [Double] = []
+    for incident in incidents {
+      let new = causes(of: incident, lag: .zero).filter { !diagnosed.contains($0) }
+      diagnosed.formUnion(new)
+      if let first = new.first {
+        times.append(Double(incident.atNS - impairments[first].times.lowerBound.nanoseconds))
+      }
+    }
+    return times
+  }
+}
