@@ -90,7 +90,7 @@ extension Format<Nanoseconds> {
     schema: ScenarioSchema.reference("duration"))
 
   package static func duration(_ bounds: ClosedRange<Nanoseconds>) -> Format {
-    positiveDuration.checked { time, field throws(ScenarioError) in
+    (bounds.contains(.zero) ? duration : positiveDuration).checked { time, field throws(ScenarioError) in
       guard !bounds.contains(time) else { return }
       throw field.mismatch(
         expected: "a duration from \(Units.text(bounds.lowerBound)) to \(Units.text(bounds.upperBound))")
