@@ -50,7 +50,7 @@ let unoptimized = [
 let profiled = [
   "Base/Primitives", "World/Kernel", "Protocols/Raft", "Protocols/CRDT", "Protocols/Replication",
   "Protocols/Membership", "Protocols/Routing", "Protocols/ControlLoop", "Programs/RaftKV", "Programs/Mesh",
-  "Programs/Replica",
+  "Programs/Replica", "World/RaftChecking",
 ]
 
 /// `use` or `record`. Only the launcher script sets it, so dependent packages get no profile and no internal flags.
@@ -165,15 +165,16 @@ let world: [Target] = [
   target("World/Outcomes", "Primitives World"),
   target("World/Scenarios", "Primitives Telemetry Language Node RPC Storage World Outcomes Workloads"),
   target("World/Groups", "Healing Scenarios"),
+  target("World/RaftChecking", "Raft RaftHosting Groups"),
   .target(name: module("CVirtualTime"), path: "Sources/World/CVirtualTime"),
   target("World/Processes", "Primitives Language Node System Sockets Storage World Scenarios CVirtualTime"),
 ]
 
 let programs: [Target] = [
-  program("RaftKV", "RPC Raft Compression RaftHosting Healing Groups"),
+  program("RaftKV", "RPC Raft Compression RaftHosting RaftChecking Healing Groups"),
   program("Gossip", ""),
   program("Replica", "CRDT Replication"),
-  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting Healing Groups"),
+  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Groups"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
   .target(name: module("CClients"), path: "Sources/Programs/CClients"),
   program("Machine", "Compression Sockets Storage Processes Healing Groups CClients", exclude: ["Clients"]),

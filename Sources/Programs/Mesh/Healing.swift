@@ -16,7 +16,7 @@ package struct Healing: Sendable {
   var supervisor: Boxed<Supervisor>?
   /// When the supervisor's timer fires; nil if it is not set.
   var supervisorDue: Instant?
-  /// This node's coordinator group replica; nil if the node is not a member. Boxed because it is large and few
+  /// This node's coordinator group replica; nil if the node has never been a member. Boxed because it is large and few
   /// nodes need it.
   package internal(set) var coordinators: Boxed<CoordinatorGroup>?
   package internal(set) var experienceReplica: ExperienceReplica
@@ -38,6 +38,8 @@ package struct Healing: Sendable {
   var avoided: ContiguousArray<NodeID> = []
   /// The members that this node considers dead, sorted by ID.
   var dead: ContiguousArray<Death> = []
+  /// The number of times that this node started before.
+  var restarts: UInt64 = 0
   var membersHaveChanged = false
   var registryHasChanged = false
   var loopEffects = Outbox<LoopEffect>()
@@ -85,15 +87,9 @@ package struct Healing: Sendable {
     var write: WriteToken?
   }
 
-  init(id: NodeID, settings: HealingSettings, nodes: Int) {
+  init(id: NodeID, settings: HealingSettings) {
     self.settings = settings
     loop = StandardLoop(id: id, settings: settings.sharedLoop)
-    coordinators =
-      settings.coordinators.contains(id)
-      ? Boxed(
-        CoordinatorGroup(
-          id: id, members: settings.coordinators, rules: settings.rules, nodes: nodes, spares: settings.spares))
-      : nil
     experienceReplica = ExperienceReplica(id: id, incarnation: 0)
   }
 
@@ -110,8 +106,10 @@ package struct Healing: Sendable {
   }
 
   // Outside of this type, an optional chain through `coordinators` copies the whole value.
-  var isCoordinator: Bool { coordinators != nil }
+  var hasReplica: Bool { coordinators != nil }
   var hasPendingCoordinatorActions: Bool { coordinators?.value.hasPendingActions ?? false }
+
+  var hasRepairEvents: Bool { coordinators?.value.repair?.value.events.isEmpty == false }
 
   mutating func noteLeadership(at now: Instant) {
     let leads = coordinators?.value.decides ?? false
@@ -214,11 +212,13 @@ package struct Healing: Sendable {
     if let index = dead.firstIndex(where: { $0.node == node && !$0.isReported }) { dead[index].since = now }
   }
 
-  mutating func beginStep() {
+  mutating func beginStep(_ context: borrowing StepContext) {
+    if context.telemetry { coordinators?.value.trace.beginStep(context) }
     if !reports.isEmpty { reports.removeAll(keepingCapacity: true) }
+    if hasRepairEvents { coordinators?.value.repair?.value.events = [] }
   }
 
-  var details: [(name: StaticText, value: Detail)] {
+  func details(isCoordinator: Bool) -> [(name: StaticText, value: Detail)] {
     [
       ("mode", agent == nil ? "\(loop.mode)" : .word("supervised")),
       (
@@ -227,7 +227,9 @@ package struct Healing: Sendable {
       ),
       (
         "council",
-        coordinators.map { $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)") }
+        (isCoordinator ? coordinators : nil).map {
+          $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)")
+        }
           ?? .word("no member")
       ),
       ("lessons", .number(UInt64(experienceReplica.sharedExperience.known.entries.reduce(0) { $0 + $1.count }))),

@@ -51,8 +51,14 @@ extension HealingSettings {
     ) {
       Key(
         "coordinators", \.coordinators, .coordinators(nodes),
-        "The members of the Raft group that decides which nodes are in service, as a count or a list of names."
+        "The initial members of the Raft group that decides which nodes are in service, as a count or a list of names."
       ).otherwise("5")
+      Key(
+        "replace_after", \.replaceAfter,
+        Format<Nanoseconds>.duration(.seconds(1) ... .seconds(86_400)).orNil("never"),
+        "How long a coordinator may be silent before another node replaces it, or `never`."
+      ).written { $0.replaceAfter != defaultReplaceAfter }.otherwise("`1m`").page(
+        "reference/healing.md#the-coordinator-group")
       Key(
         "spares", \.spares, .nodes(nodes),
         "The spare nodes, which own no keys until a scale-up. Fewer than half of all nodes may be spares."

@@ -21,7 +21,7 @@ extension Mesh {
       return id
     }
     let turn = Int(question.number / Question.attempts)
-    let (candidates, rank) = turn == 0 ? (region, 0) : (healing.settings.coordinators, turn - 1)
+    let (candidates, rank) = turn == 0 ? (region, 0) : (coordinators, turn - 1)
     let live = candidates.filter { members.status(of: $0) != .dead }
     return live.isEmpty ? candidates[0] : live[rank % live.count]
   }
@@ -34,7 +34,7 @@ extension Mesh {
     if node == id {
       receive(message, from: id, &context, &effects)
     } else {
-      send(.loop(message), to: node, &effects)
+      send(.loop(message), to: node, under: span(ofRemediationOf: node), &effects)
     }
   }
 
@@ -63,7 +63,7 @@ extension Mesh {
   /// Sends a status report to the supervisor if anything changed. Returns whether a report was sent.
   mutating func sendStatus(_ context: inout StepContext, _ effects: inout Effects<Mesh>) -> Bool {
     guard healing.agent != nil else { return false }
-    let candidates = healing.settings.loop.arrangement == .region ? region : healing.settings.coordinators
+    let candidates = healing.settings.loop.arrangement == .region ? region : coordinators
     // Routes show a failure much sooner than probes. This matters most after a restart, when the node considers all others alive.
     let supervisor =
       candidates.first { $0 == id || members.status(of: $0) != .dead && routes.nextHop(to: $0) != nil }
@@ -94,7 +94,7 @@ extension Mesh {
     while let output = outputs.popFirst() {
       switch output {
       case .send(let directive, let node): deliver(.directive(directive), to: node, &context, &effects)
-      case .report(let report, let node): healing.note(report, of: node, at: context.wall)
+      case .report(let report, let node): note(report, of: node, &context, &effects)
       }
     }
     guard let next = healing.supervisor?.value.nextWake, next != healing.supervisorDue else { return }

@@ -30,7 +30,8 @@ extension Mesh {
     healing.neededAt = now
     healing.situation[.restartTime] = Self.assumedRestartTime.count / 1_000
     if file.count > 0, case .intact(.restart(let restart)) = file[0] { recall(restart, &context) }
-    healing.coordinators?.value.start(recovered, at: now)
+    healing.restarts = recovered.restarts
+    if coordinators.contains(id) || recovered.hasRaftState { startReplica(recovered, &context) }
     if recovered.restarts > 0 {
       serving.throttle()
       healing.slowStartUntil = now + healing.settings.loop.remedyTimeout
@@ -69,7 +70,7 @@ extension Mesh {
     case Self.advisorTimer: answerQuestions(&context, &effects)
     case Self.supervisorTimer: wakeSupervisor(&context, &effects)
     case Self.proposalTimer: submitProposal(at: now, &effects)
-    default: healing.coordinators?.value.timerFired(timer, at: now, &effects)
+    default: coordinatorTimerFired(timer, at: now, &effects)
     }
   }
 
@@ -77,7 +78,7 @@ extension Mesh {
     _ token: WriteToken, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     guard heals else { return }
-    healing.coordinators?.value.writeCompleted(token, at: context.monotonic)
+    healing.coordinators?.value.writeCompleted(token, at: context.monotonic, &effects)
     if healing.restart?.write == token { effects.append(.exit("restarts to heal")) }
   }
 
@@ -107,17 +108,6 @@ extension Mesh {
     prepareRestart(&context, &effects)
   }
 
-  private mutating func executeCoordinatorActions(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
-    guard healing.isCoordinator else { return }
-    var count = writes
-    guard let outgoing = healing.coordinators?.value.execute(writes: &count, &context, &effects) else { return }
-    writes = count
-    for queued in outgoing { send(.coordinators(queued.message), to: queued.to, &effects) }
-    if let decided = healing.coordinators?.value.registry, decided.version > registry.version {
-      adopt(decided, from: nil, &effects)
-    }
-  }
-
   // MARK: Cycles
 
   mutating func scheduleCycle(after time: Nanoseconds, from now: Instant, _ effects: inout Effects<Mesh>) {
@@ -141,7 +131,8 @@ extension Mesh {
     guard settings.value.hello != nil else { return }
     for (link, neighbor) in neighbors.enumerated() where linkMonitor.isUp(link) {
       if let parcel = healing.experienceReplica.parcel(for: neighbor) {
-        effects.send(.sharedExperience(parcel), to: Endpoint(neighbor))
+        let span = trace.isOn ? trace.experience.sending(parcel, to: neighbor, &effects.telemetry) : nil
+        effects.send(.sharedExperience(parcel), to: Endpoint(neighbor), under: span)
       }
     }
   }
@@ -261,6 +252,7 @@ extension Mesh {
     guard heals, let (number, incarnation) = healing.experienceReplica.take(parcel.content, from: sender) else {
       return
     }
+    if trace.isTraced { trace.experience.merged(&effects.telemetry) }
     effects.send(.learned(number: number, of: parcel.content.incarnation, in: incarnation), to: Endpoint(sender))
   }
 
@@ -269,6 +261,7 @@ extension Mesh {
   /// Adopts a registry with a higher version, and sends it to all neighbors except the one that it came from.
   mutating func adopt(_ other: Registry, from origin: NodeID?, _ effects: inout Effects<Mesh>) {
     guard other.version > registry.version else { return }
+    guard other.coordinators.allSatisfy({ $0.index < settings.value.topology.nodes }) else { return }
     let before = exchange(&registry, with: other)
     if heals {
       healing.registryHasChanged = true
@@ -318,7 +311,7 @@ extension Mesh {
         Healing.PendingDecision(
           ticket: ticket, attempt: attempt, decision: decision, from: from, due: from + Self.decisionTimeout))
     }
-    if from == now { submitProposal(decision, &effects) }
+    if from == now { submitProposal(decision, for: ticket, &effects) }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
   }
 
@@ -327,34 +320,42 @@ extension Mesh {
       healing.complete(each.ticket, each.attempt, .failed, at: now)
     }
     healing.pendingDecisions.removeAll { $0.due <= now }
-    for each in healing.pendingDecisions where each.from <= now { submitProposal(each.decision, &effects) }
+    for each in healing.pendingDecisions where each.from <= now {
+      submitProposal(each.decision, for: each.ticket, &effects)
+    }
     let departs = healing.restart != nil || healing.isLeaving
-    if departs { submitProposal(Registry.Decision(id, .quarantined), &effects) }
+    if departs { submitProposal(Registry.Decision(id, .quarantined), for: nil, &effects) }
     guard !healing.pendingDecisions.isEmpty || departs else { return }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
   }
 
-  private mutating func submitProposal(_ decision: Registry.Decision, _ effects: inout Effects<Mesh>) {
+  private mutating func submitProposal(
+    _ decision: Registry.Decision, for ticket: Ticket?, _ effects: inout Effects<Mesh>
+  ) {
     guard !isApplied(decision) else { return }
     healing.proposalCount += 1
-    if healing.coordinators != nil {
-      if let leader = healing.coordinators!.value.propose(decision) {
-        send(.proposal(decision), to: leader, &effects)
+    let span = span(ofAction: ticket ?? healing.restart?.ticket) ?? traceRelay(&effects)
+    if isCoordinator {
+      if let leader = healing.coordinators!.value.propose(decision, under: span, &effects) {
+        send(.proposal(decision), to: leader, under: span, &effects)
       }
       return
     }
     // Tries the live coordinators in round-robin order.
-    let members = settings.value.healing!.coordinators.filter { self.members.status(of: $0) != .dead }
+    let members = coordinators.filter { self.members.status(of: $0) != .dead }
     guard !members.isEmpty else { return }
-    send(.proposal(decision), to: members[Int(healing.proposalCount % UInt64(members.count))], &effects)
+    send(
+      .proposal(decision), to: members[Int(healing.proposalCount % UInt64(members.count))], under: span, &effects)
   }
 
   /// Handles another node's proposal, forwarding it to the coordinator group's leader if necessary.
   mutating func propose(_ decision: Registry.Decision, from source: NodeID, _ effects: inout Effects<Mesh>) {
-    guard heals, let leader = healing.coordinators?.value.propose(decision), leader != id else { return }
+    let span = traceRelay(&effects)
+    guard heals, let leader = healing.coordinators?.value.propose(decision, under: span, &effects), leader != id
+    else { return }
     // A proposal that another member of the coordinator group has forwarded is not forwarded again. Otherwise two members that
     // consider each other the leader would send it back and forth.
-    if !settings.value.healing!.coordinators.contains(source) { send(.proposal(decision), to: leader, &effects) }
+    if !coordinators.contains(source) { send(.proposal(decision), to: leader, under: span, &effects) }
   }
 
   func isApplied(_ decision: Registry.Decision) -> Bool {

@@ -21,6 +21,7 @@ extension Mesh {
   mutating func forwardPacket(_ packet: MeshPacket, _ effects: inout Effects<Mesh>) {
     var span: SpanKey?
     if trace.isOn, case .ask = packet.content { span = SpanKey(.forward) }
+    if trace.isTraced, packet.isHealingTraffic { span = SpanKey(.forward) }
     if let span { effects.report(.start(span, parent: .incoming)) }
     // Every route has fewer hops than there are nodes, so a packet with this many hops is in a routing loop.
     guard Int(packet.hops) < settings.value.topology.nodes, let hop = routes.nextHop(to: packet.destination) else {

@@ -28,7 +28,7 @@ extension Mesh {
       // The restart can no longer be canceled once its record is being written.
       if let restart = healing.restart, restart.ticket == ticket, restart.write == nil { healing.restart = nil }
     case .setTimer(let length): effects.append(.setTimer(Self.loopTimer, after: length))
-    case .report(let report): healing.note(report, of: id, at: context.wall)
+    case .report(let report): note(report, of: id, &context, &effects)
     }
   }
 
@@ -140,5 +140,15 @@ extension Mesh {
     }
     effects.append(.replace(MeshRecord.restartFile, with: .restart(record)))
     effects.append(.sync(token, directory: true))
+  }
+
+  // MARK: Reports
+
+  /// Records a report of the control loop that is responsible for `node`.
+  mutating func note(
+    _ report: Report, of node: NodeID, _ context: inout StepContext, _ effects: inout Effects<Mesh>
+  ) {
+    healing.note(report, of: node, at: context.wall)
+    if trace.isOn { traceIncident(report, of: node, at: context.monotonic, &effects) }
   }
 }

@@ -66,6 +66,8 @@ public struct Mesh: Program {
   package private(set) var ranHealing = false
   private var mustRunHealing = false
   var trace = MeshTrace()
+  /// The node's role and term in the coordinator group. Stored, because the simulator reads it after every step.
+  public internal(set) var status = Status(tags: 0, epoch: 0)
 
   struct OpenRequest: Hashable, Sendable {
     let request: RequestID
@@ -85,7 +87,7 @@ public struct Mesh: Program {
     registry = Registry(spares: settings.value.healing?.spares ?? [])
     dependencies = settings.value.dependencies.map { Boxed(Dependencies(id: id, settings: $0)) }
     retries = settings.value.retry.map { Boxed(Retries($0)) }
-    boxedHealing = settings.value.healing.map { Boxed(Healing(id: id, settings: $0, nodes: topology.nodes)) }
+    boxedHealing = settings.value.healing.map { Boxed(Healing(id: id, settings: $0)) }
   }
 
   /// Whether healing is configured.
@@ -129,13 +131,14 @@ public struct Mesh: Program {
       ("dead", .text(names(.dead))), ("adverts", .number(UInt64(routes.adverts.count))),
       ("requests", .number(UInt64(pendingRequests.count))), ("work", .number(UInt64(serving.jobs.count))),
       ("registry", .text(registry.summary)), ("links", .text(linkDescription)),
-    ] + (heals ? healing.details + [("service", .text(registry[id].label))] : [])
+    ] + (heals ? healing.details(isCoordinator: isCoordinator) + [("service", .text(registry[id].label))] : [])
   }
 
   public mutating func step(_ input: Input<Mesh>, context: inout StepContext, effects: inout Effects<Mesh>) {
     ranHealing = heals && (mustRunHealing || !isRoutine(input))
-    if ranHealing { healing.beginStep() }
+    if ranHealing { healing.beginStep(context) }
     trace.isOn = context.telemetry
+    trace.isTraced = context.isTraced
     switch input {
     case .started(let recovered): begin(recovered, &context, &effects)
     case .message(let message, let sender): receive(message, from: sender.host, &context, &effects)
@@ -166,7 +169,7 @@ public struct Mesh: Program {
     if retries != nil { planRetries(&context, &effects) }
     guard ranHealing else { return }
     endStep(&context, &effects)
-    mustRunHealing = healing.restart != nil || !healing.reports.isEmpty
+    mustRunHealing = healing.restart != nil || !healing.reports.isEmpty || healing.hasRepairEvents
     if trace.isOn { traceLoop(after: input, at: context.monotonic, &effects) }
   }
 
@@ -304,6 +307,7 @@ public struct Mesh: Program {
     case .sharedExperience(let parcel): learn(parcel, from: sender, &effects)
     case .learned(let number, let incarnation, let own):
       if heals { healing.experienceReplica.acknowledge(number, of: incarnation, by: sender, in: own) }
+      if trace.isOn { trace.experience.acknowledged(number, by: sender, at: context.monotonic, &effects.telemetry) }
     }
   }
 
@@ -320,7 +324,7 @@ public struct Mesh: Program {
     case .answer(let request): completeRequest(request, .served(by: packet.source), &effects)
     case .rejection(let request): completeRequest(request, .overloaded, &effects)
     case .coordinators(let message):
-      if heals { healing.coordinators?.value.receive(message, from: packet.source, at: context.monotonic) }
+      if heals { receive(message, fromCoordinator: packet.source, &context, &effects) }
     case .call(isResponse: false): send(.call(isResponse: true), to: packet.source, &effects)
     case .call(isResponse: true): if heals { healing.hear(from: packet.source, at: context.monotonic) }
     case .proposal(let decision): propose(decision, from: packet.source, &effects)

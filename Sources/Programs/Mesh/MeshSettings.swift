@@ -1,10 +1,12 @@
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineLanguage
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 import FaultlineRouting
 import FaultlineScenarios
 import FaultlineTelemetry
@@ -85,8 +87,14 @@ public struct MeshSettings: Hashable, Sendable {
 
 /// The self-healing settings of a mesh.
 public struct HealingSettings: Hashable, Sendable {
-  /// The members of the coordinator group, in ascending order.
+  static let defaultReplaceAfter = Nanoseconds.seconds(60)
+
+  /// The initial members of the coordinator group, in ascending order.
   package var coordinators: [NodeID]
+  /// How long a coordinator may be silent before it is replaced; nil if coordinators are never replaced.
+  var replaceAfter: Nanoseconds? = defaultReplaceAfter
+  /// The settings of the loop that repairs the coordinator group. Set when a run is planned.
+  var repair: Boxed<ClusterHealingSettings>?
   /// The spare nodes, which start out of service, in ascending order.
   package var spares: [NodeID] = []
   /// The number of consecutively numbered nodes in each region.
@@ -121,9 +129,21 @@ extension MeshSettings: ProgramSettings {
       .spreadTime, .detectionTime, .falseDeaths, .diagnosisTime, .healTime, .healRate, .falseAlarms, .wrongActions,
       .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
       .falseDeathsAtHealthy, .remedies, .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime,
-      .degradedAnswers, .responseTime, .spareTime, .utility, .harm, .benefit, .utilityLost,
+      .degradedAnswers, .responseTime, .spareTime, .utility, .harm, .benefit, .utilityLost, .leaderChanges,
+      .elections, .electionTime, .electionTerms, .splitVote, .failoverTime, .leaderlessTime, .membershipChanges,
+      .membershipChangesOpen,
     ])
 
+  package var additionalRoles: [ProgramTraits.Role] {
+    guard healing != nil else { return [] }
+    return [
+      .init("leader", tag: "leader"), .init("follower", tag: "follower"),
+      .init("followers", tag: "follower", selectsAll: true), .init("candidate", tag: "candidate"),
+      .init("coordinators", tag: "coordinator", selectsAll: true),
+    ]
+  }
+
+  package var findsLeader: Bool { healing != nil }
   package var usesResources: Bool { work != nil }
   package var startsProcesses: Bool { healing?.command != nil }
 
@@ -195,6 +215,7 @@ extension MeshSettings: ProgramSettings {
     } else if healing?.loop.policy == .oracle {
       mesh.healing?.install(Oracle(of: self, in: scenario, seed: seed))
     }
+    mesh.healing?.prepareRepair(in: scenario.cluster)
     let shared = Boxed(mesh)
     let nodes = 0..<topology.nodes
     let programs = nodes.map { Mesh(id: NodeID(UInt32($0)), settings: shared) }
@@ -225,7 +246,22 @@ extension MeshSettings: ProgramSettings {
     return (try? Topology(nodes: topology.nodes, shape: .listed(Edge.scaled(links)))) ?? topology
   }
 
-  package func checker(_ scenario: Scenario, seed: UInt64) -> MeshChecker { MeshChecker(nodes: topology.nodes) }
+  package func checker(_ scenario: Scenario, seed: UInt64) -> MeshChecker {
+    var checker = MeshChecker(nodes: topology.nodes, healing: healing)
+    checker.coordinators?.history = RaftGroupRecorder(scenario, healing: healing?.repairSettings)
+    return checker
+  }
+
+  package func group(nodes: Int) -> GroupPlan {
+    let all = (0..<nodes).map { NodeID(UInt32($0)) }
+    guard let healing else { return GroupPlan(members: all) }
+    var group = GroupPlan(members: healing.coordinators)
+    group.spares = all.filter { !healing.coordinators.contains($0) }
+    group.reportsMembership = true
+    group.reportsDataLoss = true
+    group.scoring = scoring
+    return group
+  }
 }
 
 extension Scenario.Cluster {

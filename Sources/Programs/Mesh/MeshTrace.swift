@@ -8,11 +8,17 @@ import FaultlineTelemetry
 /// A node's telemetry state for spans and metrics. Does not affect the node's behavior.
 struct MeshTrace: Sendable {
   var isOn = false
+  /// Whether the step may belong to a trace.
+  var isTraced = false
   /// The time at which the next control loop cycle is due.
   var cycleDue = Instant.zero
   fileprivate var cycles: UInt64 = 0
   fileprivate var isInCycle = false
-  fileprivate var incidents = IncidentTracer()
+  /// The tracer of each loop that this node runs, by the node that the loop is responsible for.
+  fileprivate var loops: [NodeID: HealerTracer] = [:]
+  /// The spans of the running actions of this node's own loop.
+  fileprivate var actions: [Ticket: SpanKey] = [:]
+  var experience = ExperienceTracer()
 }
 
 /// Emits a mesh node's trace spans and metrics. See `SpanType` and `Metric` for their definitions.
@@ -23,7 +29,10 @@ extension Mesh {
       .meshConnectivity, to: (nodes - members.deviations.count { $0.status == .dead }) * 1_000_000_000 / nodes)
     gauges.set(.meshSuspects, to: members.deviations.count { $0.status == .suspect })
     guard heals else { return }
-    gauges.set(.mapekIncidentsOpen, to: healing.incidents.count)
+    let group = healing.coordinators?.value
+    if let group { group.trace.measure(group.raft, isMember: isCoordinator, &gauges, at: now) }
+    gauges.set(
+      .mapekIncidentsOpen, to: healing.incidents.count + (group?.repair?.value.healer.loop.incidents.count ?? 0))
     let resources: KeyValuePairs<StaticText, Series> = [
       "cpu": Series(.cpu, id), "memory": Series(.memory, id), "queue": Series(.queue, id),
     ]
@@ -76,7 +85,7 @@ extension Mesh {
     var strategies = 0
     var hasLearned = false
     for (report, node) in healing.reports {
-      traceIncident(report, of: node, at: now, &effects)
+      linkToCycle(report, of: node, &effects)
       switch report {
       case .diagnosed: anomalies += 1
       case .began(_, _, _, let incident):
@@ -103,12 +112,48 @@ extension Mesh {
     trace.isInCycle = false
   }
 
-  private mutating func traceIncident(
-    _ report: Report, of node: NodeID, at now: Instant, _ effects: inout Effects<Mesh>
-  ) {
-    // A supervisor runs a loop for each of its nodes.
-    let loop = node == id ? 0 : node.rawValue + 1
-    trace.incidents.record(report, loop: loop, mode: healing.loop(of: node).mode, at: now, &effects.telemetry)
+  // MARK: Incidents
+
+  /// A supervisor runs a loop for each of its nodes.
+  private func loopNumber(of node: NodeID) -> UInt32 { node == id ? 0 : node.rawValue + 1 }
+
+  /// Adds a report to the trace of its incident. The trace follows the new experience only to the neighbors, because a
+  /// span for each link of a large mesh would hide the incident.
+  mutating func traceIncident(_ report: Report, of node: NodeID, at now: Instant, _ effects: inout Effects<Mesh>) {
+    let loop = loopNumber(of: node)
+    switch report {
+    case .began(let ticket, let remedy, let subject, _) where node == id:
+      trace.actions[ticket] = IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop)
+    case .ended(let ticket, _, _, _, _) where node == id: trace.actions[ticket] = nil
+    // The spans of the cycle have the measurements.
+    case .observed: return
+    default: break
+    }
+    let mode = healing.loop(of: node).mode
+    let knowledge = trace.loops[node, default: HealerTracer(loop: loop)].record(
+      report, mode: mode, at: now, &effects.telemetry)
+    guard let knowledge, linkMonitor.hasLinks else { return }
+    let peers = neighbors.enumerated().filter { linkMonitor.isUp($0.offset) }.map(\.element)
+    let replica = healing.experienceReplica
+    trace.experience.learned(replica, under: knowledge, peers: peers, at: now, &effects.telemetry)
+  }
+
+  func span(ofAction ticket: Ticket?) -> SpanKey? { ticket.flatMap { trace.actions[$0] } }
+
+  /// Returns the span of the remediation that this node supervises on another one.
+  func span(ofRemediationOf node: NodeID) -> SpanKey? { trace.loops[node]?.remediation?.span }
+
+  /// Returns a span under which this step can continue the trace of the incoming message.
+  func traceRelay(_ effects: inout Effects<Mesh>) -> SpanKey? {
+    guard trace.isTraced else { return nil }
+    let span = SpanKey(.forward)
+    effects.report(.start(span, parent: .incoming))
+    effects.report(.end(span, .ok))
+    return span
+  }
+
+  private func linkToCycle(_ report: Report, of node: NodeID, _ effects: inout Effects<Mesh>) {
+    let loop = loopNumber(of: node)
     switch report {
     case .diagnosed(let id, _, _):
       effects.report(.link(IncidentTracer.span(of: id, loop: loop), to: .key(span(.analyze))))

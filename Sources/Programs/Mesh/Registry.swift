@@ -37,6 +37,8 @@ public struct Registry: Hashable, Sendable {
   public private(set) var version: UInt64 = 0
   /// All nodes that are out of service, sorted by ID.
   public private(set) var deviations: ContiguousArray<Deviation> = []
+  /// The voters of the coordinator group, in ascending order; empty until the first replacement.
+  public private(set) var coordinators: [NodeID] = []
 
   /// Creates a registry in which all nodes except `spares` are in service. `spares` must be sorted.
   public init(spares: [NodeID] = []) {
@@ -74,6 +76,12 @@ public struct Registry: Hashable, Sendable {
     self.version = version
   }
 
+  /// Records new voters, and advances the registry to `version`.
+  package mutating func apply(coordinators: [NodeID], version: UInt64) {
+    self.coordinators = coordinators
+    self.version = version
+  }
+
   // MARK: Keys
 
   /// Returns the node that owns `key`. Keys are distributed evenly across all nodes. The keys of an out-of-service
@@ -106,15 +114,21 @@ public struct Registry: Hashable, Sendable {
 
 /// The wire format of registries.
 extension Registry {
-  package var wireSize: Int { 12 + 5 * deviations.count }
+  /// Set in the number of deviations if a list of coordinators follows them.
+  private static let coordinatorsFlag: UInt32 = 1 << 31
+
+  package var wireSize: Int { 12 + 5 * deviations.count + (coordinators.isEmpty ? 0 : 4 + 4 * coordinators.count) }
 
   package func encode(into writer: inout WireWriter) {
     writer.write(version)
-    writer.write(UInt32(deviations.count))
+    writer.write(UInt32(deviations.count) | (coordinators.isEmpty ? 0 : Self.coordinatorsFlag))
     for deviation in deviations {
       writer.write(deviation.node.rawValue)
       writer.write(deviation.serviceState.rawValue)
     }
+    guard !coordinators.isEmpty else { return }
+    writer.write(UInt32(coordinators.count))
+    for node in coordinators { writer.write(node.rawValue) }
   }
 
   package static func decode(from reader: inout WireReader) throws(WireError) -> Registry {
@@ -122,7 +136,7 @@ extension Registry {
     registry.version = try reader.word64()
     let count = try reader.word32()
     var last: NodeID?
-    for _ in 0..<count {
+    for _ in 0..<(count & ~coordinatorsFlag) {
       let position = reader.position
       let node = NodeID(try reader.word32())
       guard last.map({ $0 < node }) ?? true else {
@@ -134,6 +148,10 @@ extension Registry {
       }
       registry.deviations.append(Deviation(node: node, serviceState: serviceState))
     }
+    guard count & coordinatorsFlag != 0 else { return registry }
+    let position = reader.position
+    for _ in 0..<(try reader.word32()) { registry.coordinators.append(NodeID(try reader.word32())) }
+    guard !registry.coordinators.isEmpty else { throw WireError(position: position, expected: "a coordinator") }
     return registry
   }
 
@@ -142,11 +160,13 @@ extension Registry {
     for deviation in deviations {
       digest.fold(UInt64(deviation.node.rawValue), UInt64(deviation.serviceState.rawValue))
     }
+    for node in coordinators { digest.fold(UInt64(node.rawValue)) }
   }
 
   package var summary: String {
     let names = deviations.map { "\($0.node.name) \($0.serviceState)" }
-    return "version \(version): " + (names.isEmpty ? "all serve" : names.joined(separator: ", "))
+    let group = coordinators.isEmpty ? "" : "; coordinators " + coordinators.map(\.name).joined(separator: ", ")
+    return "version \(version): " + (names.isEmpty ? "all serve" : names.joined(separator: ", ")) + group
   }
 }
 

@@ -1,36 +1,15 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 
 /// The state of a server that checkers read.
 extension RaftKV {
-  /// A server's role, term and log indices. All zero for a client.
-  @usableFromInline
-  package struct ServerStatus: Sendable {
-    @usableFromInline package var role = Role.follower
-    @usableFromInline package var term: Term = 0
-    @usableFromInline package var commit: LogIndex = 0
-    @usableFromInline package var applied: LogIndex = 0
-    @usableFromInline package var lastIndex: LogIndex = 0
-    /// Whether the server has lost data that it had acknowledged, and has not recovered it yet.
-    @usableFromInline package var isImpaired = false
-    /// With healing: the mask of the tag `voter`, `learner` or `spare`.
-    @usableFromInline var membershipTag: UInt8 = 0
-    @usableFromInline var isSpare = false
-
-    package init() {}
-  }
-
   /// The server's vote in its current term.
   package var vote: NodeID? { boxedServer?.value.raft.state.vote }
 
   /// The fingerprint of the last entry in memory.
   package var lastEntry: UInt64? { boxedServer?.value.raft.log.lastFingerprint }
-
-  /// Whether the latest snapshot covers the whole log.
-  package var snapshotCoversLog: Bool {
-    boxedServer.map { $0.value.raft.log.base == $0.value.raft.log.lastIndex } ?? false
-  }
 
   /// The number of duplicate requests in the log that were not applied again.
   package var duplicateRequests: UInt64 { boxedServer?.value.store.duplicates ?? 0 }
@@ -53,21 +32,11 @@ extension RaftKV {
   package var fingerprint: UInt64 { boxedServer?.value.fingerprint ?? 0 }
 }
 
-extension RaftKV.ServerStatus: Equatable {
-  // Written out because it is called after every step from another module. The derived operator would be called through
-  // a witness table.
-  @inlinable
-  package static func == (left: RaftKV.ServerStatus, right: RaftKV.ServerStatus) -> Bool {
-    left.role.rawValue == right.role.rawValue && left.term == right.term && left.commit == right.commit
-      && left.applied == right.applied && left.lastIndex == right.lastIndex && left.isImpaired == right.isImpaired
-  }
-}
-
 extension KVServer {
   /// Runs a step and updates `serverStatus` with the server's new state.
   mutating func step(
     _ input: Input<RaftKV>, context: inout StepContext, effects: inout Effects<RaftKV>,
-    showing serverStatus: inout RaftKV.ServerStatus
+    showing serverStatus: inout ServerStatus
   ) {
     step(input, context: &context, effects: &effects)
     serverStatus.role = raft.role

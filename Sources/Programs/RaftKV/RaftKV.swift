@@ -4,6 +4,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineRaft
+import FaultlineRaftChecking
 import FaultlineRaftHosting
 
 /// The program `raft-kv`: a replicated key-value store and its clients.

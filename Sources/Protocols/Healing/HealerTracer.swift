@@ -12,13 +12,15 @@ package struct HealerTracer: Sendable {
   /// The span in which a follower keeps the last decision of its leader.
   private static let keptDecision = SpanKey(.knowledge, 0, loop - 1)
 
+  private let loop: UInt32
   private var incidents = IncidentTracer()
   /// The remediation in progress. Its span is the parent of the work that the program does for it.
   package private(set) var remediation: (span: SpanKey, subject: NodeID)?
   /// The subject of `keptDecision` while that span is open.
   private var keptSubject: NodeID?
 
-  package init() {}
+  /// Creates the tracer of a `ClusterHealer`, or that of the process's other control loop with the number `loop`.
+  package init(loop: UInt32? = nil) { self.loop = loop ?? Self.loop }
 
   package static func span(of incident: Incident.ID) -> SpanKey { IncidentTracer.span(of: incident, loop: loop) }
 
@@ -37,9 +39,7 @@ package struct HealerTracer: Sendable {
   ) -> SpanKey? {
     switch output {
     case .report(let report):
-      startParents(of: report, &telemetry)
-      incidents.record(report, loop: Self.loop, mode: healer.loop.mode, at: now, &telemetry)
-      return recordPhases(of: report, &telemetry)
+      return record(report, mode: healer.loop.mode, at: now, &telemetry)
     case .refused(let decision, _, let id):
       recordPlan(decision.remedy, in: id, .error("refused"), &telemetry)
       telemetry.append(.add(SeriesKey(.mapekRefusals, decision.remedy.label)))
@@ -48,15 +48,24 @@ package struct HealerTracer: Sendable {
     }
   }
 
+  /// Records a report, and returns the span of the Knowledge phase if there is one.
+  package mutating func record(_ report: Report, mode: Mode, at now: Instant, _ telemetry: inout TelemetryEffects)
+    -> SpanKey?
+  {
+    startParents(of: report, &telemetry)
+    incidents.record(report, loop: loop, mode: mode, at: now, &telemetry)
+    return recordPhases(of: report, &telemetry)
+  }
+
   private mutating func startParents(of report: Report, _ telemetry: inout TelemetryEffects) {
     switch report {
     case .diagnosed(let id, let cause, let subject) where subject == keptSubject && cause != .quorumLost:
-      telemetry.append(.start(Self.span(of: id), parent: .key(Self.keptDecision)))
+      telemetry.append(.start(IncidentTracer.span(of: id, loop: loop), parent: .key(Self.keptDecision)))
       forgetDecision(&telemetry)
     case .began(let ticket, let remedy, let subject, let id):
       recordPlan(remedy, in: id, .ok, &telemetry)
       let execute = start(.execute, "execute", of: id, &telemetry)
-      let action = IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loop)
+      let action = IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop)
       telemetry.append(.start(action, parent: .key(execute)))
       // The healer refuses a second remediation only after it has begun.
       remediation = remediation ?? (action, subject)
@@ -75,10 +84,10 @@ package struct HealerTracer: Sendable {
       telemetry.append(.annotate(span(.monitor, of: id), "mape_k.limit_millionths", .integer(symptom.limit)))
     case .ended(let ticket, let remedy, let subject, _, let id):
       telemetry.append(.end(span(.execute, of: id), .ok))
-      if remediation?.span == IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loop) {
+      if remediation?.span == IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop) {
         remediation = nil
       }
-    case .closed(let id, _, _, _), .withdrawn(let id, _, _), .escalated(let id, _):
+    case .closed(let id, _, _, _), .withdrawn(let id, _, _), .escalated(let id, _), .contained(let id, _, _, _):
       let knowledge = start(.knowledge, "knowledge", of: id, &telemetry)
       telemetry.append(.end(knowledge, .ok))
       return knowledge
@@ -96,14 +105,14 @@ package struct HealerTracer: Sendable {
   }
 
   private func span(_ phase: SpanType, of id: Incident.ID) -> SpanKey {
-    SpanKey(phase, UInt64(id.rawValue), Self.loop)
+    SpanKey(phase, UInt64(~loop) << 32 | UInt64(id.rawValue), Self.loop)
   }
 
   private func start(_ phase: SpanType, _ name: StaticText, of id: Incident.ID, _ telemetry: inout TelemetryEffects)
     -> SpanKey
   {
     let key = span(phase, of: id)
-    telemetry.append(.start(key, parent: .key(Self.span(of: id))))
+    telemetry.append(.start(key, parent: .key(IncidentTracer.span(of: id, loop: loop))))
     telemetry.append(.annotate(key, "mape_k.phase", .text(name)))
     return key
   }

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Spans of healing incidents")
 struct HealingTraceTests {
-  @Test("Actions are child spans of their incident; an action interrupted by a restart has an error", .slow)
+  @Test("Actions belong to their incident's Execute phase; an action interrupted by a restart has an error", .slow)
   func spans() throws {
     let plan = try scenario(
       """
@@ -32,8 +32,9 @@ struct HealingTraceTests {
     let actions = spans.filter { "\($0.key.type.definition.name)".hasPrefix("network.adaptation.") }
     #expect(actions.count == result.incidents.reduce(0) { $0 + $1.actions.count })
     for action in actions {
+      let phase = try #require(spans.first { $0.context.span == action.parent && $0.key.type == .execute })
       #expect(
-        incidents.contains { $0.context.span == action.parent && $0.context.trace == action.context.trace })
+        incidents.contains { $0.context.span == phase.parent && $0.context.trace == action.context.trace })
     }
     // The restart terminates the process that initiated it.
     let restart = try #require(actions.first { $0.key.type == .restart })

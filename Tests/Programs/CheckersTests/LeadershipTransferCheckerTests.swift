@@ -56,12 +56,12 @@ struct LeadershipTransferCheckerTests {
   @Test("The checker records when each server applied each committed entry")
   func spreads() throws {
     var harness = MembershipCheckerTests.harness()
-    var spread = try #require(harness.checker.spreads.last)
+    var spread = try #require(harness.checker.safety.spreads.last)
     #expect(spread.number == 1 && spread.knownAt.map { $0 != nil } == [true, false, false])
     for follower in 1...2 { harness.append([], to: follower, from: 0, term: 1, behind: (1, 1), commit: 1) }
-    spread = try #require(harness.checker.spreads.last)
-    #expect(harness.checker.spreads.count == 1 && spread.time(to: [0, 1, 2]) ?? .zero > .zero)
+    spread = try #require(harness.checker.safety.spreads.last)
+    #expect(harness.checker.safety.spreads.count == 1 && spread.time(to: [0, 1, 2]) ?? .zero > .zero)
     harness.crash(1)
-    #expect(harness.checker.spreads[0].knownAt.map { $0 != nil } == [true, false, true])
+    #expect(harness.checker.safety.spreads[0].knownAt.map { $0 != nil } == [true, false, true])
   }
 }

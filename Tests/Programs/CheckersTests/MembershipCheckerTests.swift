@@ -92,7 +92,7 @@ struct MembershipCheckerTests {
       harness.allViolated.isEmpty && harness.servers[0].serverStatus.commit == 1,
       "the new voter set lacks the entry")
     harness.acknowledge(2, to: 0, from: 2, term: 1)
-    #expect(harness.servers[0].serverStatus.commit == 2 && harness.checker.isMembershipChanging)
+    #expect(harness.servers[0].serverStatus.commit == 2 && harness.checker.safety.isMembershipChanging)
     #expect(harness.allViolated == (stored ? [] : ["committed-is-durable"]))
   }
 }

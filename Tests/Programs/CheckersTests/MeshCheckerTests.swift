@@ -9,7 +9,7 @@ import Testing
 struct MeshCheckerTests {
   /// A three-node line topology with a checker.
   struct Fixture {
-    var checker = MeshChecker(nodes: 3)
+    var checker: MeshChecker
     var nodes: [Mesh]
     var now = Instant.zero
     var draws = DrawCounters()
@@ -23,6 +23,7 @@ struct MeshCheckerTests {
         topology: try Topology(nodes: 3, shape: .listed(links)), membership: .standard, routing: .standard,
         hello: .milliseconds(100), missedHellos: 2, timeout: .seconds(1))
       change(&plain)
+      checker = MeshChecker(nodes: 3, healing: plain.healing)
       let settings = Boxed(plain)
       self.settings = settings
       nodes = (0..<3).map { Mesh(id: NodeID($0), settings: settings) }

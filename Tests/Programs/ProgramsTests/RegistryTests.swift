@@ -98,8 +98,14 @@ struct RegistryTests {
 
   static let registries = [
     registry([]), registry([(7, .drained)]), registry([(0, .quarantined), (.max, .drained), (3, .quarantined)]),
-    registry([(1, .drained), (1, .serving)]),
+    registry([(1, .drained), (1, .serving)]), withCoordinators,
   ]
+
+  static var withCoordinators: Registry {
+    var replaced = registry([(2, .drained)])
+    replaced.apply(coordinators: [NodeID(0), NodeID(3)], version: 9)
+    return replaced
+  }
 
   @Test("A registry round-trips through encoding, and has the declared size", arguments: registries)
   func roundTrip(registry: Registry) throws {

@@ -1,5 +1,6 @@
 import FaultlineExperiments
 import FaultlinePrimitives
+import FaultlineRaftChecking
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineTestTraits
@@ -119,9 +120,9 @@ struct ElectionTests {
 @Suite("How elections are measured")
 struct MeterTests {
   private func meter(
-    _ from: RaftSettings.ElectionMeasure.From, _ until: RaftSettings.ElectionMeasure.Until, heartbeats: UInt64 = 16
+    _ from: ElectionMeasure.From, _ until: ElectionMeasure.Until, heartbeats: UInt64 = 16
   ) -> ElectionMeter {
-    var rule = RaftSettings.ElectionMeasure()
+    var rule = ElectionMeasure()
     (rule.from, rule.until, rule.heartbeats) = (from, until, heartbeats)
     return ElectionMeter(rule, heartbeat: .milliseconds(10))
   }
@@ -225,7 +226,7 @@ struct MeterTests {
 
   @Test("A very large number of required heartbeats causes no overflow")
   func endless() {
-    var rule = RaftSettings.ElectionMeasure()
+    var rule = ElectionMeasure()
     (rule.until, rule.heartbeats) = (.stable, 1_000_000)
     var meter = ElectionMeter(rule, heartbeat: .seconds(86_400 * 3_650))
     meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(1))

@@ -1,4 +1,5 @@
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
@@ -11,7 +12,8 @@ extension MeshChecker: ProgramChecker {
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    [
+    let group = coordinators.map { $0.elections.figures(until: end, lastStep: end) + $0.safety.figures } ?? []
+    return [
       .spreadTime(spreads.filter { $0.begunAt > .zero }, live, until: end),
       Figures(.detectionTime, detections.map { Double($0.count) }), Figures(.falseDeaths, [Double(falseDeaths)]),
     ]
@@ -20,8 +22,10 @@ extension MeshChecker: ProgramChecker {
           Figures(.lessonsMissing, [Double(lessonsMissing(live))]),
           Figures(.healingMessages, [Double(healingMessages)]),
           Figures(.healingBytes, [Double(healingBytes)]),
-        ] : [])
+        ] : []) + group
   }
+
+  package var group: GroupRecord? { coordinators?.history?.recorder.record }
 
   package func healing(
     in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant,

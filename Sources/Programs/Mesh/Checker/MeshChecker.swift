@@ -22,6 +22,8 @@ public struct MeshChecker: Checker {
   private var views: ContiguousArray<View>
   var requests = RequestsView()
   var healing: HealingView
+  /// The checker of the coordinator group; nil if healing is disabled.
+  var coordinators: CoordinatorChecker?
   var detectors: ContiguousArray<DetectorView>
   var step = DetectorInput()
   /// For each crash, the time until the first node considered the member suspect or dead.
@@ -47,7 +49,8 @@ public struct MeshChecker: Checker {
   }
 
   /// Creates a checker for a mesh whose nodes are the processes `0..<nodes`.
-  public init(nodes: Int) {
+  public init(nodes: Int, healing settings: HealingSettings? = nil) {
+    coordinators = settings.map { CoordinatorChecker(nodes: nodes, settings: $0) }
     self.nodes = nodes
     views = ContiguousArray(repeating: View(), count: nodes)
     truths = ContiguousArray(repeating: Truth(), count: nodes)
@@ -75,6 +78,12 @@ public struct MeshChecker: Checker {
     checkDetector(effects, program, process, now)
     take(input, program, process)
     if !effects.items.isEmpty { checkEffects(effects, program, process, now) }
+    if program.ranHealing {
+      coordinators?.observe(input, effects, program, at: now)
+      while let violation = coordinators?.takeViolation() {
+        record(violation.invariant, process, now, violation.detail)
+      }
+    }
     if program.registry.version != healing.nodes[process].version { compareRegistry(program, process, now) }
     if program.ranHealing { recordHealing(program, process, now) }
   }
@@ -91,6 +100,7 @@ public struct MeshChecker: Checker {
     truths[process].isUp = false
     views[process] = View()
     healing.end(process, at: now)
+    coordinators?.crash(process, at: now)
     begin(of: process, now)
     // Some nodes may have considered the member suspect or dead before it crashed. Their view is now correct.
     let isSuspected = (0..<nodes).contains { truths[$0].isUp && status(of: process, at: $0) != .alive }
@@ -98,7 +108,9 @@ public struct MeshChecker: Checker {
     if isSuspected { detections.append(.zero) }
   }
 
-  public mutating func observeDataLoss(process: Int) {}
+  public mutating func observeDataLoss(process: Int) {
+    if process < nodes { coordinators?.safety.loseData(of: process) }
+  }
 
   mutating func record(_ invariant: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
     guard violations.count < Violation.maxRecorded else { return }

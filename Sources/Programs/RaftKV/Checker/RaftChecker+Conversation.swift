@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 
 /// The replication state between a leader and one follower in the current term, reconstructed from their messages.
 struct FollowerView: Sendable {
@@ -132,35 +133,36 @@ extension RaftChecker {
   // MARK: Leaders
 
   /// Updates a leader's follower views from the step's input. Must be called before examining the step's effects.
-  mutating func trackFollowers(_ input: Input<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ step: inout Step) {
-    let before = views[step.process].serverStatus
+  mutating func trackFollowers(_ input: Input<RaftKV>, _ serverStatus: ServerStatus, _ step: inout Step) {
+    let before = safety.views[step.process].serverStatus
     guard serverStatus.role == .leader else {
-      if before.role == .leader { views[step.process].followers.removeAll() }
+      if before.role == .leader { conversations[step.process].followers.removeAll() }
       return
     }
     if before.role != .leader || before.term != serverStatus.term {
-      let view = FollowerView(highestSent: views[step.process].log.count)
-      views[step.process].followers = ContiguousArray(repeating: view, count: servers)
+      let view = FollowerView(highestSent: safety.views[step.process].log.count)
+      conversations[step.process].followers = ContiguousArray(repeating: view, count: servers)
     }
     switch input {
     case .message(.raft(.appendReply(let reply), _), let sender):
       guard reply.term == serverStatus.term, sender.host.index < servers else { return }
-      views[step.process].followers[sender.host.index].recordReply(reply)
+      conversations[step.process].followers[sender.host.index].recordReply(reply)
       if case .rejected = reply.result { step.rejectedBy = sender.host.index }
-      if views[step.process].followers[sender.host.index].isStuck {
+      if conversations[step.process].followers[sender.host.index].isStuck {
         reportStuck(sender.host.index, serverStatus, step)
       }
     case .message(.raft(.snapshotReply(let reply), _), let sender):
       guard reply.term == serverStatus.term, sender.host.index < servers else { return }
-      views[step.process].followers[sender.host.index].recordReply(fromIncarnation: reply.incarnation, reply.lost)
+      conversations[step.process].followers[sender.host.index].recordReply(
+        fromIncarnation: reply.incarnation, reply.lost)
     default: break
     }
   }
 
-  private mutating func reportStuck(_ peer: Int, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
-    views[step.process].followers[peer].noteProgress()
-    let stored = views[peer].log.count
-    record(
+  private mutating func reportStuck(_ peer: Int, _ serverStatus: ServerStatus, _ step: Step) {
+    conversations[step.process].followers[peer].noteProgress()
+    let stored = safety.views[peer].log.count
+    safety.record(
       RaftInvariant.followerCatchesUp, step,
       """
       \(Self.name(peer)) keeps responding to leader \(step.name) in term \(serverStatus.term) but does not catch up: \
@@ -169,18 +171,18 @@ extension RaftChecker {
   }
 
   mutating func checkAppendEntries(to peer: Int, _ request: AppendEntries, in version: WireVersion, _ step: Step) {
-    guard peer < views[step.process].followers.count else { return }
+    guard peer < conversations[step.process].followers.count else { return }
     let previous = request.previousIndex
     let entries = request.entries.count
     // Skip the empty heartbeats that a leader sends to a follower whose wire version may be too old for the
     // messages it needs.
     if entries == 0, request.commit == 0, version < .newest {
-      return views[step.process].followers[peer].recordSent(heartbeatOfRound: request.round)
+      return conversations[step.process].followers[peer].recordSent(heartbeatOfRound: request.round)
     }
-    let known = views[step.process].followers[peer]
-    views[step.process].followers[peer].recordSent(request)
+    let known = conversations[step.process].followers[peer]
+    conversations[step.process].followers[peer].recordSent(request)
     if previous < known.acknowledged {
-      record(
+      safety.record(
         RaftInvariant.acknowledgedIsNotSentAgain, step,
         """
         \(step.name) sent \(Self.name(peer)) an AppendEntries with prevLogIndex \(previous), although \
@@ -188,7 +190,7 @@ extension RaftChecker {
         """)
     }
     if step.rejectedBy == peer, let last = known.lastSentIndex, previous > max(last, known.acknowledged) {
-      record(
+      safety.record(
         RaftInvariant.searchDescends, step,
         """
         \(step.name) moved from entry \(last) up to entry \(previous) after \(Self.name(peer)) had rejected its \
@@ -196,7 +198,7 @@ extension RaftChecker {
         """)
     }
     if previous > known.highestSent {
-      record(
+      safety.record(
         RaftInvariant.nothingIsSkipped, step,
         """
         \(step.name) sent \(Self.name(peer)) an AppendEntries with prevLogIndex \(previous), but had never sent it \
@@ -232,7 +234,7 @@ extension RaftChecker {
 
   private mutating func checkStaleRequestReply(
     _ request: Message, _ sender: Endpoint, _ effects: borrowing Effects<RaftKV>,
-    _ serverStatus: RaftKV.ServerStatus,
+    _ serverStatus: ServerStatus,
     _ step: Step
   ) {
     let isAnswered = effects.items.withElements { items in
@@ -244,7 +246,7 @@ extension RaftChecker {
       }
     }
     guard !isAnswered else { return }
-    record(
+    safety.record(
       RaftInvariant.staleRequestsAreAnswered, step,
       """
       \(step.name) in term \(serverStatus.term) ignored a request by \(Self.name(sender.host.index)) from an \
@@ -266,10 +268,10 @@ extension RaftChecker {
   /// Checks that the server was allowed to reject a repeated vote request, given that it already voted for the same
   /// candidate. The rejection is valid only if the server's log grew after it voted.
   private mutating func checkRejection(of request: RequestVote, _ sender: Endpoint, _ step: Step) {
-    let log = views[step.process].log
+    let log = safety.views[step.process].log
     let last = (log.term(at: log.count), log.count)
     guard (request.lastTerm, request.lastIndex) >= last else { return }
-    record(
+    safety.record(
       RaftInvariant.voteIsRepeated, step,
       """
       \(step.name) rejected the vote request of \(Self.name(sender.host.index)) in term \(request.term), although it \

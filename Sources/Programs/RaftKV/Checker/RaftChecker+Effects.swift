@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 import FaultlineRaftHosting
 
 /// Examines the messages and writes of a step.
@@ -17,7 +18,7 @@ extension RaftChecker {
   }
 
   mutating func inspectEffects(
-    _ effects: borrowing Effects<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ ownVersion: WireVersion,
+    _ effects: borrowing Effects<RaftKV>, _ serverStatus: ServerStatus, _ ownVersion: WireVersion,
     _ step: Step
   ) -> DeferredChecks {
     var found = DeferredChecks()
@@ -26,7 +27,7 @@ extension RaftChecker {
   }
 
   private mutating func inspect(
-    _ effect: Effect<RaftKV>, _ found: inout DeferredChecks, _ serverStatus: RaftKV.ServerStatus,
+    _ effect: Effect<RaftKV>, _ found: inout DeferredChecks, _ serverStatus: ServerStatus,
     _ ownVersion: WireVersion,
     _ step: Step
   ) {
@@ -51,63 +52,66 @@ extension RaftChecker {
     case .append(.entry(let entry), RaftRecord.logFile):
       found.wroteLog = true
       if entry.isConfiguration { checkConfiguration(entry, serverStatus, step) }
-      append(entry, step)
+      safety.append(entry, step)
     case .truncate(RaftRecord.logFile, let keeping):
       found.wroteLog = true
-      truncate(keeping: LogIndex(keeping), serverStatus, step)
+      safety.truncate(keeping: LogIndex(keeping), serverStatus, step)
     case .discard(RaftRecord.logFile, let position):
       found.wroteLog = true
-      discard(before: LogIndex(position), step)
+      safety.discard(before: LogIndex(position), step)
     case .replace(RaftRecord.hardStateFile, .hardState(let state)):
-      checkStored(state, step)
-      if state.lost == .entries, case .everything = views[step.process].requiredRepair {
-        checkReadmission(state, step)
-      }
-      views[step.process].disk.replace(state)
+      safety.store(state, step)
     case .replace(RaftRecord.snapshotFile, .snapshot(let snapshot)):
       found.snapshot = snapshot
-      views[step.process].disk.replace(snapshot)
+      safety.store(snapshot, step)
     case .sync(let token, _):
-      let count = views[step.process].log.count
-      views[step.process].disk.sync(token, count: count)
+      safety.sync(token, step)
     default: break
     }
   }
 
-  mutating func append(_ entry: Entry, _ step: Step) {
-    let link = views[step.process].log.append(term: entry.term, fingerprint: entry.fingerprint)
-    let index = views[step.process].log.count
-    if entry.isConfiguration { recordConfiguration(entry, of: step.process) }
-    if !seen.matches(link, at: index) {
-      record(
-        RaftInvariant.logMatching, step,
-        """
-        \(step.name) has an entry \(index) of term \(entry.term), but its log up to that entry differs from \
-        another log that had an entry with the same index and term.
-        """)
+  mutating func checkPromises(
+    _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
+  ) {
+    effects.items.forEachBorrowed { effect in
+      switch effect {
+      case .send(.raft(.voteReply(let reply), _), let peer, let token, _):
+        guard reply.granted else { return }
+        checkGrant(reply, to: peer.host, program, step)
+        guard !reply.isPreVote else { return }
+        safety.vote(for: peer.host, in: reply.term, after: token, step)
+      case .send(.raft(.requestVote(let request), _), _, let token, _):
+        // A server that requests votes has voted for itself. A pre-vote request implies no vote.
+        guard !request.isPreVote else { return }
+        safety.vote(for: NodeID(UInt32(step.process)), in: request.term, after: token, step)
+      case .send(.raft(.appendReply(let reply), _), _, let token, _):
+        guard case .matched(let index) = reply.result else { return }
+        safety.acknowledge(index, in: reply.term, after: token, step)
+      default: break
+      }
     }
   }
 
-  private mutating func truncate(keeping count: LogIndex, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
-    let before = views[step.process].serverStatus
-    let last = views[step.process].log.count
-    if count < last, before.role == .leader, serverStatus.term == before.term {
-      record(
-        RaftInvariant.leaderAppendOnly, step,
-        """
-        \(step.name) truncated its log from \(last) to \(count) entries while it led term \(before.term); a leader \
-        must only append.
-        """)
+  /// Records the snapshot chunks that a leader sent.
+  mutating func noteSnapshots(_ effects: borrowing Effects<RaftKV>, _ step: Step) {
+    effects.items.forEachBorrowed { effect in
+      guard case .send(.raft(.installSnapshot(let request), _), let peer, _, _) = effect,
+        peer.host.index < conversations[step.process].followers.count
+      else { return }
+      conversations[step.process].followers[peer.host.index].recordSent(snapshotUpTo: request.name.lastIndex)
     }
-    if count < min(before.commit, last) {
-      record(
-        RaftInvariant.stateMachineSafety, step,
-        """
-        \(step.name) truncated its log to \(count) entries, although it had committed \(before.commit).
-        """)
+  }
+
+  private mutating func checkConfiguration(_ entry: Entry, _ serverStatus: ServerStatus, _ step: Step) {
+    safety.checkConfiguration(entry, serverStatus, step)
+    guard let configuration = entry.configuration, serverStatus.role == .leader, entry.term == serverStatus.term
+    else { return }
+    // The leader begins to communicate with the servers that join.
+    let before = safety.configuration(of: step.process).members
+    for node in configuration.members
+    where !before.contains(node) && node.index < conversations[step.process].followers.count {
+      conversations[step.process].followers[node.index] = FollowerView(
+        highestSent: safety.views[step.process].log.count)
     }
-    if count < last { truncations += 1 }
-    views[step.process].log.truncate(keeping: count)
-    views[step.process].disk.truncate(keeping: count)
   }
 }

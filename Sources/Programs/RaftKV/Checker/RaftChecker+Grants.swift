@@ -1,30 +1,19 @@
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 
 /// Checks that granted votes cannot depose a healthy leader. The leader itself must not grant votes. A server that
 /// recently heard from the leader must not grant pre-votes, and must not grant votes either if leader stickiness is
 /// enabled.
 extension RaftChecker {
-  /// Checks that a new hard state does not change the stored vote within a term.
-  mutating func checkStored(_ state: HardState, _ step: Step) {
-    let before = views[step.process].disk.written
-    guard let vote = before.vote, state.term == before.term, state.vote != vote else { return }
-    record(
-      RaftInvariant.storedVoteIsKept, step,
-      """
-      \(step.name) overwrote \(Self.vote(before)) in term \(state.term) with \(Self.vote(state)); a stored vote \
-      must not change within its term.
-      """)
-  }
-
   /// Checks that the candidate's log is at least as up to date as the voter's.
   private mutating func checkRestriction(
     _ reply: VoteReply, _ request: RequestVote, to candidate: NodeID, _ step: Step
   ) {
-    let index = views[step.process].log.count
-    let term = views[step.process].log.term(at: index)
+    let index = safety.views[step.process].log.count
+    let term = safety.views[step.process].log.term(at: index)
     guard (request.lastTerm, request.lastIndex) < (term, index) else { return }
-    record(
+    safety.record(
       RaftInvariant.electionRestriction, step,
       """
       \(step.name) granted \(Self.name(candidate.index)) a \(reply.isPreVote ? "pre-vote" : "vote") for term \
@@ -37,10 +26,10 @@ extension RaftChecker {
     _ reply: VoteReply, to candidate: NodeID, _ program: borrowing RaftKV, _ step: Step
   ) {
     if let request = step.request { checkRestriction(reply, request, to: candidate, step) }
-    let serverStatus = views[step.process].serverStatus
-    let heardAt = views[step.process].heardAt
+    let serverStatus = safety.views[step.process].serverStatus
+    let heardAt = conversations[step.process].heardAt
     if serverStatus.role == .leader {
-      record(
+      safety.record(
         RaftInvariant.leaderGrantsNothing, step,
         """
         \(step.name) granted \(Self.name(candidate.index)) a \(reply.isPreVote ? "pre-vote" : "vote") for term \
@@ -57,7 +46,7 @@ extension RaftChecker {
     // A server's clock may run up to twice as fast as the simulation's, so the timeout can expire after half of its
     // length.
     guard step.at - heardAt < shortest / 2 else { return }
-    record(
+    safety.record(
       RaftInvariant.heardLeaderIsKept, step,
       """
       \(step.name) granted \(Self.name(candidate.index)) a \(reply.isPreVote ? "pre-vote" : "vote") for term \
@@ -67,7 +56,6 @@ extension RaftChecker {
   }
 
   private func isNew(_ reply: VoteReply, to candidate: NodeID, _ step: Step) -> Bool {
-    let vote = VoteLedger.Vote(term: reply.term, candidate: candidate)
-    return !views[step.process].votes.hasPromised(vote)
+    !safety.views[step.process].votes.hasPromised(candidate, in: reply.term)
   }
 }

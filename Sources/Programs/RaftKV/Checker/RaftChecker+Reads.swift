@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 
 /// A read request that a server has not responded to yet.
 struct OpenRead: Sendable {
@@ -26,18 +27,22 @@ extension RaftChecker {
     switch mode {
     case .readIndex, .lease, .follower:
       let read = OpenRead(
-        client: client.host, request: request.request, attempt: request.attempt, committed: committed.count)
-      let slot = views[step.process].reads.lastIndex {
+        client: client.host, request: request.request, attempt: request.attempt, committed: safety.commit)
+      let slot = conversations[step.process].reads.lastIndex {
         $0.isAttempt(request.attempt, of: request.request, by: client.host)
       }
-      if let slot { views[step.process].reads[slot].copies += 1 } else { views[step.process].reads.append(read) }
+      if let slot {
+        conversations[step.process].reads[slot].copies += 1
+      } else {
+        conversations[step.process].reads.append(read)
+      }
     // A read through the log is ordered by its entry. The other modes guarantee less, or are incorrect on purpose.
     case .log, .session, .stale, .local: break
     }
   }
 
   mutating func checkReads(_ effects: borrowing Effects<RaftKV>, _ step: Step) {
-    guard !views[step.process].reads.isEmpty else { return }
+    guard !conversations[step.process].reads.isEmpty else { return }
     effects.items.forEachBorrowed { effect in
       guard case .send(.response(let response), let client, _, _) = effect else { return }
       checkRead(response, to: client.host, step)
@@ -45,19 +50,19 @@ extension RaftChecker {
   }
 
   private mutating func checkRead(_ response: KVResponse, to client: NodeID, _ step: Step) {
-    let slot = views[step.process].reads.firstIndex {
+    let slot = conversations[step.process].reads.firstIndex {
       $0.isAttempt(response.attempt, of: response.request, by: client)
     }
     guard let slot else { return }
-    let read = views[step.process].reads[slot]
+    let read = conversations[step.process].reads[slot]
     if read.copies == 1 {
-      views[step.process].reads.remove(at: slot)
+      conversations[step.process].reads.remove(at: slot)
     } else {
-      views[step.process].reads[slot].copies -= 1
+      conversations[step.process].reads[slot].copies -= 1
     }
     guard case .outcome(let outcome) = response.answer, case .value = outcome.result else { return }
     guard outcome.index < read.committed else { return }
-    record(
+    safety.record(
       RaftInvariant.readsAreCurrent, step,
       """
       \(step.name) served a stale read from the state after entry \(outcome.index), although entry \(read.committed) had \

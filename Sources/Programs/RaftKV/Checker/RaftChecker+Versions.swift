@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 
 /// Checks the wire versions of sent messages, and how servers handle messages in unsupported versions.
 extension RaftChecker {
@@ -18,14 +19,14 @@ extension RaftChecker {
     of header: WireHeader, _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
   ) {
     versionRefusals += 1
-    let changed = !(program.serverStatus == views[step.process].serverStatus)
+    let changed = !(program.serverStatus == safety.views[step.process].serverStatus)
     let acted = effects.items.withElements { items in
       items.indices.contains { position in
         if case .send(.versionRefused, _, _, _) = items[position] { false } else { true }
       }
     }
     guard changed || acted else { return }
-    record(
+    safety.record(
       RaftInvariant.speaksWhatIsUnderstood, step,
       """
       \(step.name) supports versions up to \(program.wireVersion.rawValue) but acted on a message in version \
@@ -42,7 +43,7 @@ extension RaftChecker {
   }
 
   private mutating func reportSentVersion(_ header: WireHeader, _ ownVersion: WireVersion, _ step: Step) {
-    record(
+    safety.record(
       RaftInvariant.speaksWhatIsUnderstood, step,
       """
       \(step.name) sent a message in version \(header.version.rawValue) and announced versions up to \

@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineRaftChecking
 import FaultlineScenarios
 import FaultlineWorld
 

@@ -1,3 +1,4 @@
+import FaultlineRaftChecking
 import FaultlineScenarios
 
 extension RaftSettings {
@@ -18,40 +19,12 @@ extension RaftSettings {
 }
 
 extension Scenario.Measure {
-  package static let leaderChanges = Scenario.Measure(
-    "leader_changes", .count, "The number of times a node became leader.")
-  package static let elections = Scenario.Measure(
-    "elections", .count, "The number of times a server became a candidate.")
-  package static let failoverTime = Scenario.Measure(
-    "failover_time", .duration,
-    "The time from the loss of a serving leader until the next one committed its first entry. A leader that has not heard from a majority for more than two heartbeats counts as lost from its last contact, not from when it noticed. The time before the first leader does not count."
-  )
-  package static let leaderlessTime = Scenario.Measure(
-    "leaderless_time", .duration, "The total time without a serving leader, up to the end of the run.")
   package static let lostWrites = Scenario.Measure(
     "lost_writes", .count, needsOperations: true,
     "The number of acknowledged writes that are missing from the log at the end of the run. A run "
       + "normally stops at the first invariant violation, so the number may be higher with `on_violation: "
       + "continue`."
   )
-  package static let electionTime = Scenario.Measure(
-    "election_time", .duration,
-    "The duration of each election, including the first of the run. By default, it is measured from the "
-      + "first candidacy until a leader is elected; `measures` can change this. Failed candidacies against "
-      + "a serving leader are ignored."
-  )
-  package static let electionTerms = Scenario.Measure(
-    "election_terms", .count,
-    "The number of terms in which a server campaigned during an election, including the term of the new leader.")
-  package static let splitVote = Scenario.Measure(
-    "split_vote", .count,
-    "Whether each election had a split vote: 1 if two or more servers campaigned in its first term and "
-      + "none won that term, and 0 otherwise. The mean is the split vote probability."
-  )
-  package static let membershipChanges = Scenario.Measure(
-    "membership_changes", .count, "The number of committed membership changes.")
-  package static let membershipChangesOpen = Scenario.Measure(
-    "membership_changes_open", .count, "The number of membership changes still in progress at the end of the run.")
   package static let leadershipTransfers = Scenario.Measure(
     "leadership_transfers", .count,
     "The number of leadership transfers in which the chosen successor was elected.")

@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorld
@@ -14,30 +15,18 @@ extension RaftObserver: ProgramChecker {
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    let snapshots = checker.snapshots
-    let elections = electionsMeasured
-    return [
-      Figures(.leaderChanges, [Double(leaderChanges)]), Figures(.elections, [Double(self.elections)]),
-      Figures(.electionTime, elections.map { Double($0.duration.count) }),
-      Figures(.electionTerms, elections.map { Double($0.terms) }),
-      Figures(.splitVote, elections.map { $0.isSplit ? 1 : 0 }),
-      Figures(
-        .failoverTime, leadership.failovers.map { Double($0.count) },
-        unfinished: leadership.absence(at: end).map { [Double($0.count)] } ?? []),
-      Figures(.leaderlessTime, [Double(leadership.leaderlessTime(at: end).count)]),
+    let snapshots = checker.safety.snapshots
+    return elections.figures(until: end, lastStep: observedAt) + [
       Figures(.lostWrites, [Double(lostWrites(history))]),
       Figures(.snapshotsTaken, [Double(snapshots.taken)]),
       Figures(.snapshotsInstalled, [Double(snapshots.installed)]),
       Figures(.snapshotBytes, [Double(snapshots.bytes)]),
       Figures(.snapshotBytesSaved, [Double(snapshots.bytesSaved)]),
-      Figures(.membershipChanges, [Double(checker.membershipChanges)]),
-      Figures(.membershipChangesOpen, [checker.isMembershipChanging ? 1 : 0]),
-      Figures(.leadershipTransfers, [Double(checker.leadershipTransfers)]),
-    ]
+    ] + checker.safety.figures + [Figures(.leadershipTransfers, [Double(checker.leadershipTransfers)])]
   }
 
-  package var group: GroupRecord? { groupObserver?.value.recorder.record }
-  package var spreads: [Spread] { checker.spreads }
+  package var group: GroupRecord? { groupObserver?.value.group.recorder.record }
+  package var spreads: [Spread] { checker.safety.spreads }
   package static var spreadTerms: SpreadTerms { SpreadTerms(item: "change", lost: .lostWrites) }
 
   package static func stall(in simulation: Simulation<RaftKV, RaftObserver>, _ scenario: Scenario) -> Stall? {
@@ -49,11 +38,14 @@ extension RaftObserver: ProgramChecker {
 
   package func marks(_ programs: [RaftKV], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64] {
     [
-      .electionWon: leaderChanges, .leaderDeposed: depositions, .leaderCrashed: leaderCrashes,
-      .splitVote: splitVotes, .logTruncated: checker.truncations, .repairFinished: repairs,
-      .snapshotTaken: checker.snapshots.taken, .snapshotInstalled: checker.snapshots.installed,
-      .membershipChanged: checker.membershipChanges, .leadershipTransferred: checker.leadershipTransfers,
-      .readDuringLeaderChange: reads(in: history, during: electedAt), .leaseExpired: lapsedLeases(programs),
+      .electionWon: elections.leaderChanges, .leaderDeposed: elections.depositions,
+      .leaderCrashed: elections.leaderCrashes,
+      .splitVote: elections.splitVotes, .logTruncated: checker.safety.truncations,
+      .repairFinished: elections.repairs,
+      .snapshotTaken: checker.safety.snapshots.taken, .snapshotInstalled: checker.safety.snapshots.installed,
+      .membershipChanged: checker.safety.membershipChanges, .leadershipTransferred: checker.leadershipTransfers,
+      .readDuringLeaderChange: reads(in: history, during: elections.electedAt),
+      .leaseExpired: lapsedLeases(programs),
       .sessionExpired: checker.expirations, .versionRefused: checker.versionRefusals,
       // Every server applies the same log, and a restarted server applies it again, so the counts must not be added.
       .duplicateRequest: programs.map(\.duplicateRequests).max() ?? 0,
@@ -94,9 +86,9 @@ extension RaftObserver: ProgramChecker {
       guard program.serverStatus.role == .leader, conditions[server] != .down else { continue }
       if program.serverStatus.term > leader?.term ?? 0 { leader = (server, program.serverStatus.term) }
     }
-    let reference = leader?.server ?? checker.mostUpToDate
+    let reference = leader?.server ?? checker.safety.mostUpToDate
     return programs.indices.map { server in
-      let log = checker.relation(ofLogOf: server, to: reference).rawValue
+      let log = checker.safety.relation(ofLogOf: server, to: reference).rawValue
       guard conditions[server] != .down else { return 1 << 32 | log }
       let serverStatus = programs[server].serverStatus
       let role = UInt64(RaftKV.bit(of: serverStatus.role)) << 4 | min(highest - serverStatus.term, 2)

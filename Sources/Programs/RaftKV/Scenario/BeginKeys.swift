@@ -1,6 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 import FaultlineScenarios
 import FaultlineWorld
 
@@ -102,8 +103,8 @@ extension Format<RaftSettings.Begin.Logs> {
 
 // MARK: - Elections
 
-extension RaftSettings.ElectionMeasure {
-  static let keys = Section("How the start and end of an election are measured.", RaftSettings.ElectionMeasure()) {
+extension ElectionMeasure {
+  static let keys = Section("How the start and end of an election are measured.", ElectionMeasure()) {
     Key(
       "from", \.from, .word,
       "The event that starts a measured election: the first `candidacy`, or the `loss` of the leader.")

@@ -28,7 +28,7 @@ package struct MembershipCommand: Fault {
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.requireLeaderRole(field)
+    try context.requireRaftKV(field)
   }
 
   package func name(_ hosts: Hosts) -> String {
@@ -93,7 +93,7 @@ package struct LeadershipTransfer: HostFault {
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.requireLeaderRole(field)
+    try context.requireRaftKV(field)
   }
 
   package func name(_ hosts: Hosts) -> String { "leadership transfer to \(hosts.name(self.hosts))" }
@@ -117,9 +117,11 @@ extension TargetResolver {
 }
 
 extension FaultContext {
-  fileprivate func requireLeaderRole(_ field: Field) throws(ScenarioError) {
-    guard !hosts.program.roles.contains(where: { $0.tag == "leader" }) else { return }
-    throw field.keyError("nodes of '\(hosts.program.name)' have no leader; expected program: raft-kv")
+  fileprivate func requireRaftKV(_ field: Field) throws(ScenarioError) {
+    guard hosts.program.name != RaftSettings.name else { return }
+    let problem =
+      hosts.program.roles.contains { $0.tag == "leader" } ? "do not accept this command" : "have no leader"
+    throw field.keyError("nodes of '\(hosts.program.name)' \(problem); expected program: raft-kv")
   }
 }
 

@@ -4,6 +4,7 @@ import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftChecking
 import FaultlineScenarios
 import FaultlineWorkloads
 import FaultlineWorld

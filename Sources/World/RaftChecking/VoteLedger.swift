@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 
 /// A server's votes in all of its incarnations.
-struct VoteLedger: Sendable {
+package struct VoteLedger: Sendable {
   struct Vote: Hashable, Sendable {
     let term: Term
     let candidate: NodeID
@@ -28,7 +28,10 @@ struct VoteLedger: Sendable {
   }
 
   /// Returns whether the vote was already sent or will be sent once it is durable.
-  func hasPromised(_ vote: Vote) -> Bool { hasCast(vote) || waiting.contains { $0.vote == vote } }
+  package func hasPromised(_ candidate: NodeID, in term: Term) -> Bool {
+    let vote = Vote(term: term, candidate: candidate)
+    return hasCast(vote) || waiting.contains { $0.vote == vote }
+  }
 
   func hasCast(_ vote: Vote) -> Bool { cast.last { $0.term <= vote.term } == vote }
 

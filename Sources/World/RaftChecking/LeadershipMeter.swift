@@ -9,7 +9,7 @@ package struct LeadershipMeter: Sendable {
   /// than to the moment when the leader noticed it.
   private let maxSilence: Nanoseconds
   /// The newly elected leader and the index that it must commit to start serving. Nil once that index is committed.
-  private var elected: (process: Int, first: LogIndex)?
+  private var elected: (process: Int, first: LogIndex)? { didSet { awaited = elected?.process } }
   package private(set) var serving: Int?
   /// The time at which the serving leader last heard from a majority. `heard` is measured on the leader's own
   /// clock, and `heardAt` in simulated time.
@@ -28,8 +28,8 @@ package struct LeadershipMeter: Sendable {
     self.maxSilence = Nanoseconds(overflows ? .max : maxSilence)
   }
 
-  /// The elected leader that has not committed an entry yet.
-  package var awaited: Int? { elected?.process }
+  /// The elected leader that has not committed an entry yet. Stored, because other modules read it in every step.
+  package private(set) var awaited: Int?
 
   package mutating func elect(_ process: Int, first: LogIndex, at now: Instant) {
     // The previous leader may not have noticed yet that it was replaced.

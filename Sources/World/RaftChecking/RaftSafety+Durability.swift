@@ -4,10 +4,10 @@ import FaultlineRaft
 import FaultlineRaftHosting
 
 /// Checks that data is durable when it must be, and that it is still there after a restart.
-extension RaftChecker {
+extension RaftSafety {
   // MARK: Votes and acknowledgments
 
-  mutating func complete(_ token: WriteToken, _ step: Step) {
+  package mutating func complete(_ token: WriteToken, _ step: Step) {
     let before = views[step.process].disk.durable.snapshot
     views[step.process].disk.complete(token)
     let snapshot = views[step.process].disk.durable.snapshot
@@ -15,29 +15,9 @@ extension RaftChecker {
     for vote in views[step.process].votes.complete(token) { recordSent(vote, step) }
   }
 
-  mutating func checkPromises(
-    _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
-  ) {
-    effects.items.forEachBorrowed { effect in
-      switch effect {
-      case .send(.raft(.voteReply(let reply), _), let peer, let token, _):
-        guard reply.granted else { return }
-        checkGrant(reply, to: peer.host, program, step)
-        guard !reply.isPreVote else { return }
-        vote(VoteLedger.Vote(term: reply.term, candidate: peer.host), after: token, step)
-      case .send(.raft(.requestVote(let request), _), _, let token, _):
-        // A server that requests votes has voted for itself. A pre-vote request implies no vote.
-        guard !request.isPreVote else { return }
-        vote(VoteLedger.Vote(term: request.term, candidate: NodeID(UInt32(step.process))), after: token, step)
-      case .send(.raft(.appendReply(let reply), _), _, let token, _):
-        guard case .matched(let index) = reply.result else { return }
-        acknowledge(index, in: reply.term, after: token, step)
-      default: break
-      }
-    }
-  }
-
-  private mutating func vote(_ vote: VoteLedger.Vote, after token: WriteToken?, _ step: Step) {
+  /// Checks a vote that is sent when the write `token` completes, or at once if `token` is nil.
+  package mutating func vote(for candidate: NodeID, in term: Term, after token: WriteToken?, _ step: Step) {
+    let vote = VoteLedger.Vote(term: term, candidate: candidate)
     guard let held = views[step.process].disk.held(after: token, count: views[step.process].log.count) else {
       return
     }
@@ -103,7 +83,7 @@ extension RaftChecker {
       """)
   }
 
-  private mutating func acknowledge(
+  package mutating func acknowledge(
     _ index: LogIndex, in term: Term, after token: WriteToken?, _ step: Step
   ) {
     guard let held = views[step.process].disk.held(after: token, count: views[step.process].log.count) else {
@@ -140,7 +120,7 @@ extension RaftChecker {
     return "\(names)\(own); a quorum is \(needed(by: process))"
   }
 
-  mutating func checkClientResponse(_ step: Step) {
+  package mutating func checkClientResponse(_ step: Step) {
     let applied = views[step.process].serverStatus.applied
     guard applied > committed.checked else { return }
     committed.checked = applied
@@ -156,12 +136,12 @@ extension RaftChecker {
 
   // MARK: Restarts
 
-  mutating func begin(_ recovered: Recovered<RaftRecord>, _ program: borrowing RaftKV, _ step: Step) {
+  /// Checks what a server found on its disk, and the term and vote with which it started.
+  package mutating func begin(_ disk: RecoveredRaft, term: Term, vote: NodeID?, _ step: Step) {
     views[step.process].crash()
     views[step.process].incarnation += 1
     let durable = views[step.process].disk.durable
     let log = views[step.process].log
-    let disk = RecoveredRaft(recovered)
     let state = disk.state
     // Data loss caused by an injected fault is not a violation. The server's behavior afterward is still checked.
     let read = Self.reconstructLog(disk)
@@ -204,7 +184,7 @@ extension RaftChecker {
     }
     views[step.process].disk.recover(
       DiskView.Content(state: disk.guaranteedState, count: found.count, snapshot: end), written: state)
-    checkStart(from: state, program, step)
+    checkStart(from: state, term: term, vote: vote, step)
   }
 
   /// Reconstructs the log entries after `base` from a disk, independently of the code under test. Stored entries
@@ -226,16 +206,14 @@ extension RaftChecker {
   }
 
   /// Checks that the program starts with the term and the vote that are on its disk.
-  private mutating func checkStart(from state: HardState, _ program: borrowing RaftKV, _ step: Step) {
-    let serverStatus = program.serverStatus
-    let vote = program.vote
-    if serverStatus.term < state.term {
+  private mutating func checkStart(from state: HardState, term: Term, vote: NodeID?, _ step: Step) {
+    if term < state.term {
       record(
         RaftInvariant.termMonotonicity, step,
         """
-        \(step.name) started in term \(serverStatus.term) although its disk held term \(state.term).
+        \(step.name) started in term \(term) although its disk held term \(state.term).
         """)
-    } else if serverStatus.term == state.term, vote != state.vote {
+    } else if term == state.term, vote != state.vote {
       record(
         RaftInvariant.recoveredState, step,
         """
@@ -243,7 +221,6 @@ extension RaftChecker {
         disk held \(Self.vote(state)).
         """)
     }
-    compare(serverStatus, program, step)
   }
 
   static func vote(_ state: HardState) -> String {

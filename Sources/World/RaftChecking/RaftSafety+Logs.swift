@@ -5,7 +5,7 @@ package enum LogRelation: UInt64, Sendable {
   case diverged
 }
 
-extension RaftChecker {
+extension RaftSafety {
   /// Compares the most recently written logs of `server` and `other`, in constant time.
   package func relation(ofLogOf server: Int, to other: Int) -> LogRelation {
     let count = views[server].log.count

@@ -2,20 +2,25 @@ import FaultlineNode
 import FaultlinePrimitives
 
 /// Checks what a server reports about itself against its previous report and against the other servers.
-extension RaftChecker {
-  mutating func compare(_ now: RaftKV.ServerStatus, _ program: borrowing RaftKV, _ step: Step) {
+extension RaftSafety {
+  /// Checks a server's status after a step.
+  ///
+  /// - Parameters:
+  ///   - lastEntry: the fingerprint of the last entry in memory; nil if there is none.
+  ///   - fingerprint: the fingerprint of the state machine. It is read only if the server has applied entries.
+  package mutating func compare(_ now: ServerStatus, lastEntry: UInt64?, fingerprint: UInt64, _ step: Step) {
     let before = views[step.process].serverStatus
     views[step.process].serverStatus = now
     compareIndices(before, now, step)
-    compareLog(now, program, step)
+    compareLog(now, lastEntry: lastEntry, step)
     if now.role == .leader, before.role != .leader || before.term != now.term { checkNewLeader(now, step) }
     if now.commit > before.commit { checkCommit(now, step) }
-    if now.applied > before.applied { checkStore(program.fingerprint, now, step) }
+    if now.applied > before.applied { checkStore(fingerprint, now, step) }
     applied.note(committed: committed.count, applied: now.applied, by: step.process, at: step.at)
   }
 
   private mutating func compareIndices(
-    _ before: RaftKV.ServerStatus, _ now: RaftKV.ServerStatus, _ step: Step
+    _ before: ServerStatus, _ now: ServerStatus, _ step: Step
   ) {
     if now.term < before.term {
       record(
@@ -43,11 +48,13 @@ extension RaftChecker {
   }
 
   private mutating func compareLog(
-    _ now: RaftKV.ServerStatus, _ program: borrowing RaftKV, _ step: Step
+    _ now: ServerStatus, lastEntry: UInt64?, _ step: Step
   ) {
     let written = views[step.process].log.count
+    var endsAlike = true
+    if let lastEntry { endsAlike = views[step.process].log.endsIn(fingerprint: lastEntry) }
     guard !views[step.process].storedLogIsWrong,
-      now.lastIndex != written || !lastEntriesMatch(step.process, program)
+      now.lastIndex != written || !endsAlike
     else { return }
     views[step.process].storedLogIsWrong = true
     record(
@@ -58,14 +65,7 @@ extension RaftChecker {
       """)
   }
 
-  /// Returns whether the server's in-memory log ends with the same entry as the log that it wrote to disk. Also
-  /// returns true if a snapshot covers the whole log, because there is then no entry in memory to compare.
-  private func lastEntriesMatch(_ process: Int, _ program: borrowing RaftKV) -> Bool {
-    guard let last = program.lastEntry else { return views[process].log.count == 0 || program.snapshotCoversLog }
-    return views[process].log.endsIn(fingerprint: last)
-  }
-
-  private mutating func checkNewLeader(_ now: RaftKV.ServerStatus, _ step: Step) {
+  private mutating func checkNewLeader(_ now: ServerStatus, _ step: Step) {
     let claim = Leaderships.Leadership(
       term: now.term, process: step.process, incarnation: views[step.process].incarnation)
     if let earlier = leaderships.recordLeader(claim) {
@@ -76,7 +76,6 @@ extension RaftChecker {
         \(earlier.incarnation)) had already led.
         """)
     }
-    if views[step.process].succeedsIn == now.term { leadershipTransfers += 1 }
     checkElection(now.term, step)
     if let missing = committed.missing(from: views[step.process].log, before: now.term) {
       record(
@@ -88,7 +87,7 @@ extension RaftChecker {
     }
   }
 
-  private mutating func checkCommit(_ now: RaftKV.ServerStatus, _ step: Step) {
+  private mutating func checkCommit(_ now: ServerStatus, _ step: Step) {
     let index = min(now.commit, views[step.process].log.count)
     countMemberships(from: committed.count, upTo: index, step)
     let shared = min(index, committed.count)
@@ -130,7 +129,7 @@ extension RaftChecker {
       """)
   }
 
-  private mutating func checkStore(_ fingerprint: UInt64, _ now: RaftKV.ServerStatus, _ step: Step) {
+  private mutating func checkStore(_ fingerprint: UInt64, _ now: ServerStatus, _ step: Step) {
     guard now.applied <= committed.count else { return }
     guard !committed.agrees(fingerprint: fingerprint, at: now.applied) else { return }
     record(

@@ -1,6 +1,6 @@
 import FaultlineTelemetry
 
-/// The names of the invariants that `RaftChecker` checks. The first five come from the Raft paper (figure 3). The
+/// The names of the invariants of a Raft group. The first five come from the Raft paper (figure 3). The
 /// others are needed for those five to hold when disks lose data and servers restart.
 package enum RaftInvariant {
   /// At most one leader is elected in each term.

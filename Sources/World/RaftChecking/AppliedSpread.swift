@@ -62,7 +62,7 @@ struct AppliedSpread: Sendable {
   }
 }
 
-extension RaftChecker {
+extension RaftSafety {
   /// The times at which the current members applied the committed entries. Non-members count as having applied
   /// everything immediately.
   package var spreads: [Spread] {

@@ -3,7 +3,7 @@ import FaultlineRaft
 
 /// A log in which each entry is reduced to a hash of itself and all entries before it. Two logs are equal up to an
 /// index if and only if their hashes at that index are equal (except for collisions of 64-bit hashes).
-struct LogChain: Sendable {
+package struct LogChain: Sendable {
   struct Link: Hashable, Sendable {
     let term: Term
     let hash: UInt64
@@ -12,12 +12,12 @@ struct LogChain: Sendable {
   private var hashes = ContiguousArray<UInt64>()
   private var terms = TermRuns()
 
-  var count: LogIndex { LogIndex(hashes.count) }
+  package var count: LogIndex { LogIndex(hashes.count) }
 
   /// The term at `index`; 0 at index 0.
   ///
   /// - Precondition: `index <= count`.
-  func term(at index: LogIndex) -> Term { terms.term(at: index) }
+  package func term(at index: LogIndex) -> Term { terms.term(at: index) }
 
   /// The hash of all entries up to `index`; 0 at index 0.
   ///

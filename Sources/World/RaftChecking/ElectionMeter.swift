@@ -4,7 +4,7 @@ import FaultlineRaft
 /// Measures elections: how long each took, how many terms it needed, and whether its first vote was split.
 ///
 /// An election begins when the leader is lost or when a server campaigns against it. It ends when a new leader
-/// meets the criterion set by `RaftSettings.ElectionMeasure`.
+/// meets the criterion set by `ElectionMeasure`.
 package struct ElectionMeter: Sendable {
   package struct Election: Hashable, Sendable {
     package let duration: Nanoseconds
@@ -33,7 +33,7 @@ package struct ElectionMeter: Sendable {
     var unreached: Set<Int>
   }
 
-  package let rule: RaftSettings.ElectionMeasure
+  package let rule: ElectionMeasure
   /// How long a leader must lead to count as stable.
   private let stabilityThreshold: Nanoseconds
   package private(set) var elections: [Election] = []
@@ -48,19 +48,19 @@ package struct ElectionMeter: Sendable {
   private var firstCandidate: Int?
   private var firstIsContested = false
   private var firstIsWon = false
-  private var claim: PendingLeader?
+  private var claim: PendingLeader? { didSet { awaitsContact = claim != nil && rule.until == .heard } }
   /// The server that was elected last, if it still leads.
   private var leader: Int?
 
-  package init(_ rule: RaftSettings.ElectionMeasure, heartbeat: Nanoseconds) {
+  package init(_ rule: ElectionMeasure, heartbeat: Nanoseconds) {
     self.rule = rule
     let (span, overflows) = heartbeat.count.multipliedReportingOverflow(by: Int64(rule.heartbeats))
     stabilityThreshold = Nanoseconds(overflows ? .max : span)
   }
 
   /// Whether the meter is waiting for servers to hear from a newly elected leader. While this is true, the caller
-  /// must report each message from a leader with `recordContact`.
-  package var awaitsContact: Bool { claim != nil && rule.until == .heard }
+  /// must report each message from a leader with `recordContact`. Stored, because other modules read it in every step.
+  package private(set) var awaitsContact = false
 
   /// Records that a server campaigns for `term`. `isPreVote` is true if it only requests pre-votes.
   package mutating func recordCandidacy(_ process: Int, for term: Term, isPreVote: Bool, at now: Instant) {

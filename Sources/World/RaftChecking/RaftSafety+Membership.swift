@@ -11,14 +11,14 @@ struct SeenConfiguration: Sendable {
 
 /// Tracks which servers are voters, according to the logs: a configuration applies as soon as it is in a server's log
 /// (section 6).
-extension RaftChecker {
+extension RaftSafety {
   /// The latest configuration in a server's log.
-  func configuration(of process: Int) -> Configuration {
+  package func configuration(of process: Int) -> Configuration {
     lastSeen(in: views[process].log)?.configuration ?? initial
   }
 
   /// Returns the configuration that is active at `index` in the committed log.
-  func committedConfiguration(at index: LogIndex) -> Configuration {
+  package func committedConfiguration(at index: LogIndex) -> Configuration {
     lastSeen(in: committed.chain, upTo: index)?.configuration ?? initial
   }
 
@@ -73,18 +73,12 @@ extension RaftChecker {
   }
 
   /// Checks a configuration before it is appended to the server's log.
-  mutating func checkConfiguration(_ entry: Entry, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
+  package mutating func checkConfiguration(_ entry: Entry, _ serverStatus: ServerStatus, _ step: Step) {
     guard let configuration = entry.configuration else { return }
     if views[step.process].former == nil { views[step.process].former = self.configuration(of: step.process) }
     if serverStatus.role == .leader, entry.term == serverStatus.term {
       checkChange(serverStatus, step)
       checkTransition(to: configuration, step)
-      // The leader begins to communicate with the servers that join.
-      let before = self.configuration(of: step.process).members
-      for node in configuration.members
-      where !before.contains(node) && node.index < views[step.process].followers.count {
-        views[step.process].followers[node.index] = FollowerView(highestSent: views[step.process].log.count)
-      }
     }
   }
 
@@ -94,6 +88,7 @@ extension RaftChecker {
     let index = views[process].log.count
     let hash = views[process].log.hash(at: index)
     guard !configurations.contains(where: { $0.index == index && $0.hash == hash }) else { return }
+    hasNewConfiguration = true
     configurations.append(SeenConfiguration(index: index, hash: hash, configuration: configuration))
   }
 
@@ -123,7 +118,7 @@ extension RaftChecker {
 
   /// Checks that a leader appends a configuration only after committing both the previous configuration and an
   /// entry from its own term.
-  private mutating func checkChange(_ serverStatus: RaftKV.ServerStatus, _ step: Step) {
+  private mutating func checkChange(_ serverStatus: ServerStatus, _ step: Step) {
     let log = views[step.process].log
     let commit = min(serverStatus.commit, log.count)
     let open = lastSeen(in: log).map(\.index) ?? 0
@@ -163,6 +158,7 @@ extension RaftChecker {
     let log = views[step.process].log
     for seen in configurations
     where seen.index > before && seen.index <= index && log.hash(at: seen.index) == seen.hash {
+      hasNewConfiguration = true
       committedConfigurations.append(seen.configuration)
       if seen.configuration.isSettled { membershipChanges += 1 }
     }

@@ -4,12 +4,12 @@ import FaultlineRaft
 
 /// Checks snapshots and the removal of log entries. The checker itself keeps all entries: its copy of a log that begins
 /// with a snapshot still has the entries that the snapshot covers.
-extension RaftChecker {
+extension RaftSafety {
   /// Checks a snapshot that the server has written.
-  mutating func check(_ snapshot: Snapshot, _ step: Step) {
+  package mutating func check(_ snapshot: Snapshot, bytesSaved: UInt64, _ step: Step) {
     snapshots.taken += 1
     snapshots.bytes += UInt64(snapshot.content.count)
-    snapshots.bytesSaved += KVSnapshot.bytesSaved(in: snapshot)
+    snapshots.bytesSaved += bytesSaved
     let index = snapshot.lastIndex
     let log = views[step.process].log
     // A snapshot from another server covers more than this server has committed, and need not match its log.
@@ -34,16 +34,6 @@ extension RaftChecker {
     }
   }
 
-  /// Records the snapshot chunks that a leader sent.
-  mutating func noteSnapshots(_ effects: borrowing Effects<RaftKV>, _ step: Step) {
-    effects.items.forEachBorrowed { effect in
-      guard case .send(.raft(.installSnapshot(let request), _), let peer, _, _) = effect,
-        peer.host.index < views[step.process].followers.count
-      else { return }
-      views[step.process].followers[peer.host.index].recordSent(snapshotUpTo: request.name.lastIndex)
-    }
-  }
-
   /// Records that the server's log entries are durable up to the end of `snapshot`, because the snapshot itself is
   /// durable.
   mutating func cover(_ snapshot: DiskView.End, _ step: Step) {
@@ -53,7 +43,7 @@ extension RaftChecker {
   }
 
   /// Checks that a durable snapshot covers the discarded log entries, up to and including `position`.
-  mutating func discard(before position: LogIndex, _ step: Step) {
+  package mutating func discard(before position: LogIndex, _ step: Step) {
     let snapshot = views[step.process].disk.durable.snapshot
     guard snapshot.index >= position else {
       record(

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-extension RaftChecker {
+extension RaftSafety {
   /// Counts the committed entries that are missing from the most up-to-date log, and are therefore lost.
   ///
   /// - Parameter entries: the entries, each with a time at which it was known to be committed.

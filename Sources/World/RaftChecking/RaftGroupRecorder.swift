@@ -1,0 +1,49 @@
+import FaultlineGroups
+import FaultlineHealing
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+
+/// Passes the leaders and configurations of a Raft group to a `GroupRecorder`.
+package struct RaftGroupRecorder: Sendable {
+  package var recorder: GroupRecorder
+  private var leader: (node: NodeID, term: Term)?
+  private var proposals = 0
+  private var commits = 0
+
+  package init(_ scenario: Scenario, healing: ClusterHealingSettings?) {
+    recorder = GroupRecorder(scenario, healing: healing)
+  }
+
+  /// Records the new configurations that `safety` has seen, and passes the recorder's violations to it.
+  package mutating func synchronize(with safety: inout RaftSafety, at now: Instant) {
+    safety.hasNewConfiguration = false
+    for seen in safety.configurations.dropFirst(proposals) {
+      observe(seen.configuration, isCommitted: false, at: now)
+    }
+    for each in safety.committedConfigurations.dropFirst(commits) { observe(each, isCommitted: true, at: now) }
+    proposals = safety.configurations.count
+    commits = safety.committedConfigurations.count
+    for violation in recorder.takeViolations() {
+      safety.record(violation.invariant, .init(process: violation.process, at: now), violation.detail)
+    }
+  }
+
+  /// Records a change in the role, the term or the data loss of a server.
+  package mutating func observe(_ status: ServerStatus, of node: NodeID, at now: Instant) {
+    recorder.observe(status.isImpaired ? .damaged : .intact, of: node, at: now)
+    if status.role == .leader, status.term >= leader?.term ?? 0 {
+      leader = (node, status.term)
+      recorder.observe(leader: node, at: now)
+    } else if leader?.node == node {
+      recorder.observe(leader: nil, at: now)
+    }
+  }
+
+  private mutating func observe(_ configuration: Configuration, isCommitted: Bool, at now: Instant) {
+    recorder.observe(
+      voters: configuration.voters, outgoing: configuration.outgoing, learners: configuration.learners,
+      isCommitted: isCommitted, at: now)
+  }
+
+}
