@@ -369,6 +369,28 @@ def test_a_mesh_shows_its_incidents(browser, mesh):
         page.shot("mesh")
 
 
+def test_a_healing_cluster_shows_its_members_and_incidents(browser, tmp_path):
+    with Page(browser, run(tmp_path, "healing/members-die.yaml")) as page:
+        assert page.tab.locator("#timeline .incident-name").all_text_contents() == [
+            f"n{n}: member down → replaced by n{n + 3}" for n in (1, 2, 3)
+        ]
+        for kind in ("spare", "learner", "down.removed"):
+            assert page.tab.locator(f"#timeline .lane.{kind}").count() == 3
+        # docs/images/healing.png
+        if SHOTS:
+            page.tab.add_style_tag(content=".window, .cursor { display: none }")
+            page.tab.locator("#timeline").screenshot(path=f"{SHOTS}/healing.png")
+
+
+def test_a_mesh_shows_its_coordinators_and_a_revoked_node(browser, tmp_path):
+    settings = ["duration=20s", "identity={}", "faults=[{at: 5s, revoke: {nodes: n8}}]", "expect=[safety]"]
+    options = [word for setting in settings for word in ("--set", setting)]
+    with Page(browser, run(tmp_path, "mesh/heal-crash.yaml", *options)) as page:
+        assert page.tab.locator("#topology .lane.revoked title").text_content().startswith("n8: revoked")
+        assert page.tab.locator("#topology .lane.coordinator").count() >= 3
+        assert page.tab.locator("#topology .lane.leading").count() == 1
+
+
 def test_a_mesh_shows_its_topology_with_a_node_out_of_service(browser, tmp_path):
     with Page(browser, run(tmp_path, "mesh/heal-noisy-neighbour.yaml")) as page:
         assert page.tab.locator("#topology circle").count() == 12

@@ -20,7 +20,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 from ruamel.yaml import YAML
 
 START = 946684800
-DASHBOARDS = ["overview", "raft", "mesh", "crdt", "identity", "comparison"]
+DASHBOARDS = ["overview", "raft", "healing", "mesh", "crdt", "identity", "comparison"]
 
 
 def tool(*words, input=None):

@@ -1,19 +1,23 @@
 faultline: 1
 name: members-die
 description: All three original members die one after another, and the cluster replaces each with a spare.
-duration: 40s
+duration: 30s
 cluster:
   nodes: 6
   program: raft-kv
   raft:
     voters: [n1, n2, n3]
-    healing: {thresholds: {silence: 4s}}
+    snapshots: {entries: 100, keep: 20}
+    healing: {thresholds: {silence: 2s}}
 network: {latency: 1ms..3ms}
-workload: {clients: 3, rate: 50/s}
+workload: {clients: 4, rate: 100/s, start: 1s}
 faults:
-  - {at: 2s, crash: n1}
-  - {at: 14s, crash: n2}
-  - {at: 26s, crash: n3}
+  - {at: 3s, crash: n1}
+  - {at: 12s, crash: n2}
+  - {at: 21s, crash: n3}
 expect:
   - safety
   - linearizable
+  - available: {grace: 2s}
+  - redundancy: {within: 8s}
+  - {measure: replacements, at_least: 3}

@@ -29,26 +29,28 @@ struct Lanes {
     fileprivate(set) var output: [Segment] = []
   }
 
-  /// The lanes, indexed by process. If the run has no event trace, they contain only process output.
+  /// The lanes, indexed by process. If the run has no event trace, they contain only membership and output.
   let all: [Lane]
   /// The indices of the processes whose lanes are drawn. Clients that stay up for the whole run are omitted.
   let rows: [Int]
+  let incidents: IncidentRows
 
   init(_ record: RunRecord) {
     var all = record.processes.map { _ in Lane() }
-    if let trace = record.trace {
-      let end = trace.end.nanoseconds
-      var scenes = all.map { _ in [String: String]() }
-      let names: Set = ["condition", "role", "term", "mode", "incidents", "service", "clock", "disk"]
-      for (process, at, name, value) in trace.changes(of: names) {
-        scenes[process][name] = value.isEmpty ? nil : value
-        switch name {
-        case "clock":
-          let kind = value.contains("behind") ? "clock behind" : "clock"
-          all[process].clock.change(to: value.isEmpty ? nil : (kind, value), at: at, until: end, merges: true)
-        case "disk": all[process].disk.change(to: value.isEmpty ? nil : ("disk", ""), at: at, until: end)
-        default: all[process].role.change(to: Self.role(scenes[process]), at: at, until: end)
-        }
+    let end = record.trace?.end.nanoseconds ?? record.summary.virtualNS
+    let initial = LaneState(isMesh: record.isMesh, values: record.trace == nil ? ["condition": "up"] : [:])
+    var states = all.map { _ in initial }
+    for (process, at, name, value) in Self.changes(record) {
+      switch name {
+      case "clock":
+        let kind = value.contains("behind") ? "clock behind" : "clock"
+        all[process].clock.change(to: value.isEmpty ? nil : (kind, value), at: at, until: end, merges: true)
+      case "disk": all[process].disk.change(to: value.isEmpty ? nil : ("disk", ""), at: at, until: end)
+      default:
+        states[process].values[name] = value.isEmpty ? nil : value
+        // A process has no lane until it starts.
+        guard states[process].values["condition"] != nil else { continue }
+        all[process].role.change(to: states[process].appearance, at: at, until: end)
       }
     }
     let spacing = max(1, record.summary.virtualNS / 2_000)
@@ -64,31 +66,22 @@ struct Lanes {
           last: label))
     }
     self.all = all
+    incidents = IncidentRows(record.summary)
     let nodes = record.trace?.nodes ?? all.count
     rows = all.indices.filter { $0 < nodes || all[$0].role.contains { $0.kind != "up" } }
   }
 
-  /// Returns the CSS classes and label for a process state, such as `paused · leader · term 5`.
-  private static func role(_ scene: [String: String]) -> (kind: String, label: String) {
-    let condition = scene["condition"] ?? "down"
-    guard condition != "down" else { return ("down", "down") }
-    var kinds = condition == "up" ? [] : [condition]
-    var labels = kinds
-    if let role = scene["role"] ?? scene["mode"] {
-      kinds.append(role == "pre-candidate" ? "candidate" : role)
-      labels.append(role)
-    }
-    if scene["role"] != nil, let term = scene["term"].flatMap({ UInt64($0) }) {
-      kinds.append("term-\(term % 8)")
-      labels.append("term \(term)")
-    }
-    if let service = scene["service"] {
-      kinds.append("idle")
-      labels.insert(service, at: 0)
-    }
-    if let incidents = scene["incidents"] { labels.append(incidents) }
-    return (kinds.isEmpty ? "up" : kinds.joined(separator: " "), labels.joined(separator: " · "))
+  /// Returns the changes from the event trace and from the history of the consensus group, ordered by time.
+  private static func changes(_ record: RunRecord) -> [LaneState.Change] {
+    let names = LaneState.tracedNames.union(["clock", "disk"])
+    let traced: [LaneState.Change] = record.trace?.changes(of: names).map { ($0.0, $0.1, $0.2, $0.3) } ?? []
+    guard let group = record.summary.group else { return traced }
+    return (group.laneChanges(of: record.processes) + traced).sorted { $0.at < $1.at }
   }
+}
+
+extension RunRecord {
+  var isMesh: Bool { trace?.names.contains("adverts") == true }
 }
 
 extension [Lanes.Segment] {

@@ -24,7 +24,8 @@ package struct LanesDrawing {
   package func svg(standalone: Bool) -> String { markup(standalone: standalone).text }
 
   func markup(standalone: Bool) -> Markup {
-    let bottom = top + Double(lanes.rows.count) * row
+    let incidentsTop = top + Double(lanes.rows.count) * row
+    let bottom = incidentsTop + Double(lanes.incidents.count) * row
     var svg = SVGText(
       width: width, height: bottom + 30, title: "The run \(record.summary.scenario), seed \(record.summary.seed)",
       style: standalone ? PageFrame.style : "")
@@ -48,6 +49,7 @@ package struct LanesDrawing {
       }
       if !lane.disk.isEmpty { draw(disk: lane.disk, name, y + row - 3, &svg) }
     }
+    drawIncidents(below: incidentsTop, &svg)
     for violation in record.summary.violations {
       svg.line(
         "violation", from: (x(violation.atNS), top - 8), to: (x(violation.atNS), bottom), title: violation.detail)
@@ -72,6 +74,22 @@ package struct LanesDrawing {
         let name = record.faults[interval.fault].name
         let y = top - 6 - Double(interval.fault % 3) * 12
         svg.text("↯ \(name)", "fault-name", x: from + 3, y: y)
+      }
+    }
+  }
+
+  private func drawIncidents(below top: Double, _ svg: inout SVGText) {
+    if lanes.incidents.count > 0 { svg.text("incidents", "label", x: 4, y: top + 17) }
+    for bar in lanes.incidents.bars {
+      let y = top + Double(bar.row) * row
+      let from = x(bar.from)
+      svg.rect(bar.kind, x: from, y: y + 15, width: max(2, x(bar.until) - from), height: 10, title: bar.title)
+      svg.text(bar.label, "incident-name", x: min(from, width - Double(bar.label.count) * 6.4), y: y + 12)
+      var markX = -Double.infinity
+      for mark in bar.marks {
+        markX = max(x(mark.at), markX + 9)
+        svg.rect("hit-area", x: markX, y: y + 15, width: 9, height: 10, title: mark.title)
+        svg.text(mark.symbol, "incident-mark \(mark.kind)", x: markX + 1, y: y + 24)
       }
     }
   }

@@ -34,13 +34,12 @@ package struct RunPage {
         omissions(&html)
         // If something went wrong, the messages around that time come before the timeline of the whole run.
         // For a mesh, the node states are more informative than individual messages.
-        let isMesh = record.trace?.names.contains("adverts") == true
-        let isFailure = summary.verdict != .pass && !isMesh
+        let isFailure = summary.verdict != .pass && !record.isMesh
         if record.explanation != nil { order(&html) }
         if let proof = record.proof { ProofDrawing(proof).write(into: &html) }
         if isFailure, record.trace != nil { messages(&html) }
         timeline(&html)
-        if isMesh { topology(&html) }
+        if record.isMesh { topology(&html) }
         if !isFailure, record.trace != nil { messages(&html) }
         output(&html)
         recovery(&html)
@@ -118,6 +117,19 @@ package struct RunPage {
         \(LanesDrawing(record, lanes).markup(standalone: false))</div>
         \(Self.lanesLegend(record.trace?.names ?? [], hasOutput: !record.output.lines.isEmpty))
         """
+      healingLegend(&html)
+    }
+  }
+
+  private func healingLegend(_ html: inout Markup) {
+    guard summary.group != nil || !summary.incidents.isEmpty else { return }
+    html.element("div class=\"legend\"") { html in
+      if summary.group != nil {
+        let mesh = "Blue border: a coordinator, thick for the leader."
+        html.element("span", record.isMesh ? mesh : "Hollow: a spare or a removed node. Yellow: a learner.")
+      }
+      html.element(
+        "span", "Incidents are green if they were resolved. ▶ action, ✕ refused request, ! alert: hover to read.")
     }
   }
 
@@ -129,7 +141,8 @@ package struct RunPage {
         aria-label="displayed time"></label><output id="topology-moment"></output></div>\
         <div class="picture" id="topology"></div>\
         <div class="legend"><span>Nodes have the colors of their lanes. A hollow node is out of service or a spare, \
-        and a dark one is down.</span><span>A red link lost messages within a second of this time.</span></div>
+        and a dark one is down.</span><span>Coordinators have a blue border, and ★ marks their leader.</span>\
+        <span>A red link lost messages within a second of this time.</span></div>
         """
     }
   }

@@ -203,6 +203,16 @@ struct RunPageData {
       }
       return ["name": fault.name, "words": fault.inWords, "strikes": faultIntervals] as [String: Any]
     }
+    header["incidentRows"] = lanes.incidents.count
+    header["incidents"] = lanes.incidents.bars.map { bar -> [String: Any] in
+      let marks = bar.marks.map {
+        ["at": $0.at, "kind": $0.kind.rawValue, "symbol": $0.symbol, "title": $0.title] as [String: Any]
+      }
+      return [
+        "from": bar.from, "until": bar.until, "row": bar.row, "kind": bar.kind, "label": bar.label,
+        "title": bar.title, "marks": marks,
+      ]
+    }
     header["alerts"] = record.alerts?.map {
       ["name": $0.name, "instance": $0.instance ?? "", "from": $0.from, "until": $0.until] as [String: Any]
     }

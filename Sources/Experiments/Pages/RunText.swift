@@ -43,22 +43,25 @@ package struct RunText {
     let faults = zip(moments, moments.dropFirst()).map { from, until in
       record.faultIntervals.contains { $0.from < until && ($0.until ?? end) >= from } ? "↯" : "·"
     }
-    let lanes = Lanes(record).all.prefix(trace.nodes).enumerated().map { node, lane in
+    let all = Lanes(record).all.prefix(trace.nodes)
+    let lanes = all.enumerated().map { node, lane in
       let cells = moments.dropFirst().map { moment in Self.letter(lane.role.last { $0.from <= moment }) }
       let name = trace.processes[node]
       return "  \(name)\(String(repeating: " ", count: max(1, 6 - name.count)))\(String(cells))"
     }
     let key =
-      trace.names.contains("role")
+      trace.names.contains("role") || record.summary.group != nil && !record.isMesh
       ? "L leader, f follower, c candidate, x down, = paused"
       : "x down, = paused, d degraded, ! critical, r recovering"
+    let kinds = Set(all.flatMap(\.role).flatMap { $0.kind.split(separator: " ") })
+    let rare = ["learner", "spare", "revoked"].filter(kinds.contains).map { ", \(Self.letters[$0]!) \($0)" }
     return ["", "        " + faults.joined() + "  faults"] + lanes
-      + ["        0 s … \(HumanFormat.moment(end)); \(key)"]
+      + ["        0 s … \(HumanFormat.moment(end)); \(key)\(rare.joined())"]
   }
 
   private static let letters: [Substring: Character] = [
     "down": "x", "paused": "=", "leader": "L", "candidate": "c", "follower": "f", "degraded": "d", "critical": "!",
-    "recovering": "r",
+    "recovering": "r", "learner": "l", "spare": "s", "revoked": "R",
   ]
 
   private static func letter(_ segment: Lanes.Segment?) -> Character {

@@ -177,7 +177,9 @@ package struct RunRecord: Sendable {
 
   /// Returns the process names in natural order (`n2` before `n10`), nodes before clients.
   private static func processes(_ hosts: [String], _ operations: [Operation], _ summary: RunSummary) -> [String] {
-    let nodes = Set(hosts).union(summary.violations.compactMap(\.node)).union(summary.incidents.map(\.node))
+    let members = summary.group?.memberships.flatMap { $0.voters + $0.learners } ?? []
+    let nodes = Set(hosts + members).union(summary.violations.compactMap(\.node)).union(
+      summary.incidents.map(\.node))
     let clients = Set(operations.map(\.process)).subtracting(nodes)
     func sorted(_ names: Set<String>) -> [String] {
       names.sorted { ($0.utf8.count, $0) < ($1.utf8.count, $1) }

@@ -49,8 +49,16 @@ struct BuiltInAlert {
         "Disk syncs take longer than 25 ms.", firing: 0.04, silent: 0.02),
       Self("NoLeader", "critical", .leader, "< 1", "A Raft member has no leader.", firing: 0, silent: 1),
       Self(
-        "FrequentLeaderChanges", "warning", .leaderChanges, "> 0.2", "The leader changes more than twice in 10 s.",
+        "FrequentLeaderChanges", "warning", .rate(.raftLeaderChanges), "> 0.2",
+        "The leader changes more than twice in 10 s.",
         firing: 0.3, silent: 0.1),
+      Self(
+        "QuorumLost", "critical", .quorum, "< 1", "No server has been able to lead for 3 s.", firing: 0, silent: 1),
+      Self("TooFewVoters", "warning", .voters, "< 3", "Fewer than three voters are running.", firing: 2, silent: 3),
+      Self(
+        "IncidentNeedsOperator", "warning", .rate(.mapekAlerts), "> 0",
+        "A control loop cannot resolve an incident.",
+        firing: 0.1, silent: 0),
       Self(
         "HighMTTR", "warning", recovery, "> 10", "Incident recovery takes longer than 10 s.", firing: 20, silent: 9),
       Self(
@@ -158,12 +166,21 @@ extension BuiltInAlert.Signal {
     }
   }
 
-  fileprivate static var leaderChanges: Self {
-    Self(
-      name: "run:\(Metric.raftLeaderChanges.name):rate10s",
-      expression: Query(window: "10s").rate(.raftLeaderChanges, by: runs)
-    ) {
-      [(.raftLeaderChanges, "", "0+\($0)")]
+  fileprivate static func rate(_ metric: Metric) -> Self {
+    Self(name: "run:\(metric.name):rate10s", expression: Query(window: "10s").rate(metric, by: runs)) {
+      [(metric, "", "0+\($0)")]
+    }
+  }
+
+  fileprivate static var quorum: Self {
+    Self(name: "run:\(Metric.raftIsLeader.name):max3s", expression: gauges.quorum(by: runs)) {
+      [(.raftIsLeader, "", "\($0)+0")]
+    }
+  }
+
+  fileprivate static var voters: Self {
+    Self(name: "run:\(Metric.raftIsVoter.name):sum", expression: gauges.voters(by: runs)) {
+      [(.raftIsVoter, "", "\($0)+0")]
     }
   }
 

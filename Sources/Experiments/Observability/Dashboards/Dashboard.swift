@@ -10,7 +10,7 @@ struct Dashboard {
   var showsTraces = true
   let panels: [Panel]
 
-  static var all: [Dashboard] { [overview, raft, mesh, crdt, identity, comparison] }
+  static var all: [Dashboard] { [overview, raft, healing, mesh, crdt, identity, comparison] }
 
   private static var overview: Dashboard {
     Dashboard(
@@ -60,15 +60,43 @@ struct Dashboard {
       ])
   }
 
+  private static var incidents: Panel {
+    .traces(
+      "Incidents", "Incident traces, with remediation actions as child spans.",
+      "name = \"\(SpanType.incident.definition.name)\"")
+  }
+
+  private static var healing: Dashboard {
+    Dashboard(
+      name: "healing", title: "Self-healing cluster",
+      panels: [
+        .states,
+        .lines(
+          "Running voters", "The number of running servers that consider themselves voters.",
+          Panel.cluster.voters(by: "run"), legend: ["run"], unit: "none"),
+        .lines(
+          "Quorum", "0 if no server was able to lead in the last 3 s.", Panel.cluster.quorum(by: "run"),
+          legend: ["run"], unit: "none"),
+        .lines("Voters", .raftIsVoter),
+        .lines("Leader", .raftIsLeader),
+        incidents,
+        .lines("Open incidents", .mapekIncidentsOpen),
+        .totals("Diagnoses", .mapekAnomalies, by: ["anomaly_type"]),
+        .totals("Actions", .mapekActions, by: ["action_type", "status"]),
+        .totals("Refused actions", .mapekRefusals, by: ["action_type"]),
+        .totals("Alerts", .mapekAlerts, by: ["cause"]),
+        .lines("Time to detect", .timeToDetect, Panel.cluster),
+        .lines("Time to recover", .timeToRecover, by: ["recovery_type"]),
+      ])
+  }
+
   private static var mesh: Dashboard {
     Dashboard(
       name: "mesh", title: "Mesh and MAPE-K",
       panels: [
         .states,
         .topology,
-        .traces(
-          "Incidents", "Incident traces, with remediation actions as child spans.",
-          "name = \"\(SpanType.incident.definition.name)\""),
+        incidents,
         .lines("Connectivity", .meshConnectivity),
         .lines("Suspected nodes", .meshSuspects),
         .lines("Resources", .mapekUsage),

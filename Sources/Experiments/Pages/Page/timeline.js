@@ -15,11 +15,13 @@ class Timeline extends Chart {
     // Some programs have services besides clients.
     const others = run.processes.every((name, i) => i < run.nodes || /^c\d+$/.test(name)) ? 'clients' : 'other processes';
     this.lanesAt = served ? LANES : 30;
-    const alertsAt = this.lanesAt + run.rows.length * ROW, alerts = [...new Set((run.alerts ?? []).map(({ name }) => name))];
+    const incidentsAt = this.lanesAt + run.rows.length * ROW;
+    const alertsAt = incidentsAt + run.incidentRows * ROW, alerts = [...new Set((run.alerts ?? []).map(({ name }) => name))];
     const bottom = alertsAt + (run.alerts ? Math.max(1, alerts.length) * ROW : 0), height = bottom + 26;
     const parts = served ? [this.service()] : [];
     parts.push(this.bands(bottom));
     run.rows.forEach((process, row) => parts.push(this.lane(process, this.lanesAt + row * ROW)));
+    if (run.incidentRows) parts.push(this.incidents(incidentsAt));
     if (run.alerts) parts.push(this.alerts(alerts, alertsAt));
     const middle = (process) => (run.rows.includes(process) ? this.lanesAt + run.rows.indexOf(process) * ROW + ROW / 2 : undefined);
     parts.push(...this.marks(this.lanesAt - 8, bottom, 6, middle), axis.draw(plot, bottom));
@@ -154,6 +156,27 @@ class Timeline extends Chart {
           round(Math.min(plot.left + plot.width, plot.left + end * 3))}"><title>${escapeText(`${name} has unsynced writes ${words}`)}</title></path>`);
       }
       bin = end;
+    }
+    return parts.join('');
+  }
+
+  // A bar for each incident, with a mark for each action, refused request and alert.
+  incidents(top) {
+    const { run, axis, plot } = this, parts = [`<text class="label" x="4" y="${top + 17}">incidents</text>`], labelEnds = [];
+    for (const [{ row, kind, label, title, marks }, a, b] of axis.visible(run.incidents, plot)) {
+      const y = top + row * ROW, length = label.length * 6.2, x = Math.max(plot.left, Math.min(a, plot.left + plot.width - length));
+      parts.push(`<rect class="${kind}" x="${round(a)}" y="${y + 15}" width="${round(Math.max(2, b - a))}" height="10"><title>${escapeText(title)}</title></rect>`);
+      if (label && x >= (labelEnds[row] ?? 0)) {
+        labelEnds[row] = x + length;
+        parts.push(`<text class="incident-name" x="${round(x)}" y="${y + 12}">${escapeText(label)}</text>`);
+      }
+      let markX = -Infinity;
+      for (const mark of marks.filter(({ at }) => at >= axis.from && at <= axis.until)) {
+        // Marks of the same moment stand side by side.
+        markX = Math.max(axis.x(mark.at, plot), markX + 9);
+        parts.push(`<rect class="hit-area" x="${round(markX)}" y="${y + 15}" width="9" height="10"><title>${escapeText(`${moment(mark.at)}: ${mark.title}`)}</title></rect>`);
+        parts.push(`<text class="incident-mark ${mark.kind}" x="${round(markX + 1)}" y="${y + 24}">${mark.symbol}</text>`);
+      }
     }
     return parts.join('');
   }

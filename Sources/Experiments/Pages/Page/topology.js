@@ -31,7 +31,7 @@ class Topology {
   // Samples 100 times and returns the one with the fewest nodes in service.
   worstMoment() {
     const nodes = this.positions.map((_, node) => node);
-    const missing = (time) => nodes.filter((node) => /idle|down|paused/.test(this.piece(node, time).kind)).length;
+    const missing = (time) => nodes.filter((node) => /idle|down|paused|revoked/.test(this.piece(node, time).kind)).length;
     const moments = Array.from({ length: 100 }, (_, i) => ((i + 0.5) / 100) * this.run.end);
     const counts = moments.map(missing);
     return moments[counts.lastIndexOf(Math.max(...counts))];
@@ -86,7 +86,7 @@ class Topology {
     const radius = Math.max(2, Math.min(16, 90 / Math.sqrt(run.nodes)));
     const [x, y] = [width, height].map((size, axis) => {
       const all = this.positions.map((position) => position[axis]), low = Math.min(...all), span = Math.max(...all) - low || 1;
-      return all.map((value) => round(24 + ((value - low) / span) * (size - 48)));
+      return all.map((value) => round(32 + ((value - low) / span) * (size - 64)));
     });
     const lossy = this.lossyLinks();
     const parts = this.links.slice(0, 5000).map(([a, b]) =>
@@ -95,6 +95,8 @@ class Topology {
       const { kind, label } = this.piece(node, this.time), name = escapeText(run.processes[node]);
       parts.push(`<circle class="lane ${escapeText(kind)}" cx="${x[node]}" cy="${y[node]}" r="${round(radius)}"><title>${
         name}: ${escapeText(label || 'up')}</title></circle>`);
+      const note = kind.includes('revoked') ? 'revoked' : kind.includes('leading') ? '★' : '';
+      if (note) parts.push(`<text class="note" x="${x[node]}" y="${round(y[node] - radius - 4)}" text-anchor="middle">${note}</text>`);
       if (isSmall && radius > 9) {
         parts.push(`<text class="in-lane ${escapeText(kind)}" x="${x[node]}" y="${y[node] + 4}" text-anchor="middle">${name}</text>`);
       }
