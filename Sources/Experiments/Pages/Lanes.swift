@@ -74,7 +74,7 @@ struct Lanes {
   /// Returns the changes from the event trace and from the history of the consensus group, ordered by time.
   private static func changes(_ record: RunRecord) -> [LaneState.Change] {
     let names = LaneState.tracedNames.union(["clock", "disk"])
-    let traced: [LaneState.Change] = record.trace?.changes(of: names).map { ($0.0, $0.1, $0.2, $0.3) } ?? []
+    let traced = record.trace.map { Array($0.changes(of: names)) } ?? []
     guard let group = record.summary.group else { return traced }
     return (group.laneChanges(of: record.processes) + traced).sorted { $0.at < $1.at }
   }

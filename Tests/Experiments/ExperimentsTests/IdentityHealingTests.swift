@@ -50,6 +50,7 @@ struct IdentityHealingTests {
   func banned() throws {
     let result = try run(Self.checked, "{at: 2s, revoke: {nodes: n2}}")
     #expect(actions(result) == ["identity_revoked n2: renew_identity failed", "identity_revoked n2: replace done"])
+    #expect(!result.incidents.contains { $0.isOpen }, "n2 learns of its removal")
   }
 
   @Test("If all members are revoked, they renew without a leader", arguments: ["guarded", "none"])

@@ -43,7 +43,7 @@ struct IncidentTraceTests {
   @Test("One trace has the phases, the commits, the snapshot, the identity and the knowledge sync of a replacement")
   func replacement() throws {
     let scenario = try scenario("[{at: 2s, crash: follower}]")
-    let result = Run(scenario).perform()
+    let result = try Run(scenario).perform()
     let nodes = try firstIncident(result)
     let ofLeader: [SpanType] = [
       .monitor, .analyze, .plan, .execute, .propose, .membershipChange, .sendSnapshot, .sync,
@@ -52,7 +52,7 @@ struct IncidentTraceTests {
     #expect(nodes[.knowledge] == [1, 3])
     #expect(nodes[.receiveSnapshot] == [4] && nodes[.renewal] == [4])
     #expect(nodes[.append] == [3, 4] && nodes[.merge] == [3, 4])
-    #expect(result.digest == Run(scenario, telemetry: .off).perform().digest)
+    #expect(try result.digest == Run(scenario, telemetry: .off).perform().digest)
 
     let voters = result.recording.metrics.series.filter { $0.metric == .raftIsVoter && $0.values.last == 1 }
     #expect(voters.compactMap(\.process).sorted() == [0, 2, 3])

@@ -102,7 +102,7 @@ class Timeline extends Chart {
     const chosen = this.inspector.process === process ? ' chosen' : '';
     parts.push(`<text class="label${chosen}" x="4" y="${y + 17}">${escapeText(name)}</text>`);
     parts.push(`<path class="base" d="M${plot.left} ${y + ROW - 0.5}h${plot.width}"/>`);
-    let crowd = null;
+    let crowd = null, lastLabelEnd = plot.left;
     const flush = () => {
       if (!crowd) return;
       parts.push(`<rect class="crowd" x="${round(crowd.x)}" y="${y + 4}" width="${Math.max(2, round(crowd.until - crowd.x))}" height="${
@@ -118,8 +118,14 @@ class Timeline extends Chart {
       parts.push(`<rect class="lane ${escapeText(kind)}" x="${round(a)}" y="${y + 3}" width="${round(b - a)}" height="${
         ROW - 7}"><title>${escapeText(`${name}: ${label}, from ${moment(from)} for ${duration(until - from)}`)}</title></rect>`);
       const room = Math.floor((b - a - 8) / 6.4);
-      if (room > 2 && label) {
-        const text = label.length > room ? `${label.slice(0, Math.max(1, room - 1))}…` : label;
+      const roomBefore = (a - lastLabelEnd) / 6.4;
+      lastLabelEnd = Math.min(b, a + 8 + label.length * 6.4);
+      if (kind === 'learner' && label.length > room) {
+        // A node is a learner only briefly, and a shortened label could be mistaken for "leader".
+        if (roomBefore > label.length + 3) parts.push(`<text class="in-lane" x="${round(a - 3)}" y="${y + 17}" text-anchor="end">learner →</text>`);
+      } else if (room > 2 && label) {
+        const whole = label.length > room ? label.replace(/ · term \d+$/, '') : label;
+        const text = whole.length > room ? `${whole.slice(0, Math.max(1, room - 1))}…` : whole;
         parts.push(`<text class="in-lane ${escapeText(kind)}" x="${round(a + 5)}" y="${y + 17}">${escapeText(text)}</text>`);
       }
     }

@@ -94,7 +94,7 @@ package struct KVHealing: Sendable {
       effects.send(probe, to: Endpoint(node))
     }
     shareExperience(context, &effects)
-    continueRenewal(raft, at: now, &effects)
+    maintainIdentities(raft, at: now, &effects)
     tracer.observed(healer.view, &effects.telemetry)
     effects.append(.setTimer(Self.timer, after: healer.settings.value.interval))
   }
@@ -282,19 +282,23 @@ package struct KVHealing: Sendable {
     effects.report(.end(span, .ok))
   }
 
-  private mutating func continueRenewal(_ raft: Raft, at now: Instant, _ effects: inout Effects<RaftKV>) {
+  private mutating func maintainIdentities(_ raft: Raft, at now: Instant, _ effects: inout Effects<RaftKV>) {
     if let outcome = identities.check(healer, at: now) { healer.finished(outcome, at: now) }
     if let subject = identities.renewing {
       // The request may be lost, because each rejected message closes the connection.
       requestRenewal(of: subject, &effects)
       effects.append(.identity(.sync, under: nil))
     }
+    // A removed server normally learns of its removal from the responses to its probes.
+    for peer in identities.recentlyRejected where peer.index < nodes && !raft.members.contains(peer) {
+      sendVoters(raft, to: Endpoint(peer), &effects)
+    }
     // No leader can decide for a server that is locked out, and a renewal cannot harm the cluster.
-    guard identities.isLockedOut, raft.leader == nil,
-      let incident = healer.loop.incidents.first(where: { $0.cause == .quorumLost })
+    guard raft.leader == nil, let incident = healer.loop.incidents.first(where: { $0.cause == .quorumLost })
     else { return }
     let settings = healer.settings.value.loop
-    guard settings.policy != .none, settings.remedies.contains(.renewIdentity) else { return }
+    guard settings.policy != .none, settings.remedies.contains(.renewIdentity), identities.beginOwnRenewal(at: now)
+    else { return }
     effects.append(.identity(.renew, under: HealerTracer.span(of: incident.id)))
   }
 }

@@ -28,12 +28,20 @@ struct MemberIdentities: Sendable {
   /// The members that could not renew their identities although the identity servers were available.
   private var unrenewable: Set<NodeID> = []
   private var renewal: Renewal?
+  private var nextOwnRenewal = Instant(nanoseconds: .min)
 
   /// The node whose renewal is in progress.
   var renewing: NodeID? { renewal?.subject }
 
-  /// Whether this server cannot authenticate.
-  var isLockedOut: Bool { status.map { $0.isRevoked || $0.age >= 1 } ?? false }
+  /// The peers whose messages were rejected in the last cycle.
+  var recentlyRejected: [NodeID] { status.map { $0.revokedPeers + $0.invalidPeers } ?? [] }
+
+  /// Returns true if this server cannot authenticate, at most once within the time that a renewal may take.
+  mutating func beginOwnRenewal(at now: Instant) -> Bool {
+    guard let status, status.isRevoked || status.age >= 1, now >= nextOwnRenewal else { return false }
+    nextOwnRenewal = now + Self.renewalTimeout
+    return true
+  }
 
   mutating func record(_ status: IdentityStatus) {
     self.status = status
@@ -48,10 +56,10 @@ struct MemberIdentities: Sendable {
   /// Adds what the agent knows about a member. The reports of a rejected member no longer arrive, but its rejected
   /// messages show that it is alive.
   func completing(_ observed: ClusterView.Member) -> ClusterView.Member {
-    guard let status else { return observed }
+    guard status != nil else { return observed }
     var member = observed
     if let sensor = rejected[member.node] { member[sensor] = 1 }
-    if (status.revokedPeers + status.invalidPeers).contains(member.node) { member.isAlive = true }
+    if recentlyRejected.contains(member.node) { member.isAlive = true }
     member.mayRenewIdentity = !unrenewable.contains(member.node)
     return member
   }
