@@ -2,6 +2,7 @@ faultline: 1
 name: members-die
 description: All three original members die one after another, and the cluster replaces each with a spare.
 duration: 30s
+heal_at: 30s  # the crashed nodes never come back
 cluster:
   nodes: 6
   program: raft-kv
@@ -10,7 +11,7 @@ cluster:
     snapshots: {entries: 100, keep: 20}
     healing: {thresholds: {silence: 2s}}
 network: {latency: 1ms..3ms}
-workload: {clients: 4, rate: 100/s, start: 1s}
+workload: {clients: 4, rate: 100/s, start: 500ms, stop: 29500ms}
 faults:
   - {at: 3s, crash: n1}
   - {at: 12s, crash: n2}

@@ -29,6 +29,9 @@ extension TelemetryPlan {
   }
 }
 
+/// The time of a diagnosis, and how long after the start of its fault it was made.
+typealias Detection = (at: Instant, after: Nanoseconds)
+
 /// Adds the spans and metrics that depend on the faults or the verdict, which no process can report.
 extension RunResult {
   private struct Failure {
@@ -42,11 +45,15 @@ extension RunResult {
 
   private static let maxLinks = 8
 
-  mutating func completeTelemetry(_ plan: TelemetryPlan, _ healing: HealingReport?) {
+  mutating func completeTelemetry(_ plan: TelemetryPlan, _ healing: HealingReport?, _ study: GroupStudy?) {
     if plan.sampling != nil {
       addFaults()
       addViolationCounts()
-      if let healing { addDetectionTimes(healing) }
+      if let healing {
+        addDetectionTimes(healing.injections.compactMap { each in each.diagnosed.map { (each.from + $0, $0) } })
+      } else if let study, scenario.group.loop != nil {
+        addDetectionTimes(study.detections)
+      }
     }
     guard plan.spans, plan.settings.sampler != .alwaysOff else { return }
     for (number, failure) in failures.enumerated() {
@@ -114,9 +121,8 @@ extension RunResult {
     }
   }
 
-  private mutating func addDetectionTimes(_ healing: HealingReport) {
-    var waiting = healing.injections.compactMap { each in each.diagnosed.map { (at: each.from + $0, after: $0) } }
-      .sorted { $0.at > $1.at }
+  private mutating func addDetectionTimes(_ detections: [Detection]) {
+    var waiting = detections.sorted { $0.at > $1.at }
     var histogram = Histogram(isExponential: scenario.telemetry.histogramsAreExponential)
     let histograms = recording.metrics.times.map { time in
       while let next = waiting.last, next.at <= time { histogram.observe(waiting.removeLast().after) }

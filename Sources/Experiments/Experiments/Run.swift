@@ -280,7 +280,7 @@ package struct Run: Sendable {
     {
       result.findings[first].detail += " (\(remark))"
     }
-    result.completeTelemetry(telemetry, healing)
+    result.completeTelemetry(telemetry, healing, study)
     return result
   }
 

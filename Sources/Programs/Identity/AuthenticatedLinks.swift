@@ -112,13 +112,19 @@ struct AuthenticatedLinks: MeasuredCompanion {
     var status = agent(host).status(at: wall.unixTime)
     let rejected = rejections.updateValue([:], forKey: host) ?? [:]
     for (peer, rejection) in rejected.sorted(by: { $0.key < $1.key }) {
+      // Without stapling, it is the receiver that lacks the revocation data. With OCSP, that is briefly so for each
+      // new certificate.
+      if rejection == .violates(.revocationUnknown), !staples {
+        let current = agent(host).evaluate(
+          agent(peer).presentation, of: NodeID(UInt32(peer)), verifier, at: wall.unixTime)
+        guard current.rejection != nil else { continue }
+        status.age = 1
+      }
       if rejection == .violates(.revoked) {
         status.revokedPeers.append(NodeID(UInt32(peer)))
       } else {
         status.invalidPeers.append(NodeID(UInt32(peer)))
       }
-      // Without stapling, it is the receiver that lacks the revocation data.
-      if rejection == .violates(.revocationUnknown), !staples { status.age = 1 }
     }
     return status
   }

@@ -46,6 +46,11 @@ struct IdentityHealingTests {
     #expect(!result.incidents.contains { $0.isOpen || $0.cause == "member_down" })
   }
 
+  @Test("The wait for the first OCSP response is no incident")
+  func firstContact() throws {
+    #expect(try run("revocation: {mode: hard-fail, method: ocsp}", "", seconds: 10).incidents.isEmpty)
+  }
+
   @Test("A banned member is replaced after its renewal has failed")
   func banned() throws {
     let result = try run(Self.checked, "{at: 2s, revoke: {nodes: n2}}")

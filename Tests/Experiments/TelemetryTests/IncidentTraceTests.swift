@@ -56,6 +56,8 @@ struct IncidentTraceTests {
 
     let voters = result.recording.metrics.series.filter { $0.metric == .raftIsVoter && $0.values.last == 1 }
     #expect(voters.compactMap(\.process).sorted() == [0, 2, 3])
+    let metrics = Set(result.recording.metrics.series.map(\.metric))
+    #expect(metrics.isSuperset(of: [.mapekAnomalies, .mapekActions, .timeToDetect, .timeToRecover, .crdtSyncs]))
   }
 
   @Test("The trace of a leadership transfer has the election, and the new leader's work on the same node")

@@ -53,7 +53,7 @@ struct GroupStudy {
       (.refusedRemedies, record.refusals.count), (.handOvers, record.alerts.count),
       (.falseAlarms, record.incidents.count { !$0.isTrue }),
     ]
-    return figures + [Figures(.diagnosisTime, diagnosisTimes(of: record.incidents))]
+    return figures + [Figures(.diagnosisTime, detections.map { Double($0.after.count) })]
       + counts.map { Figures($0, [Double($1)]) }
   }
 
@@ -79,16 +79,18 @@ struct GroupStudy {
     return !causes(of: incident, lag: Self.symptomLifetime).isEmpty
   }
 
-  private func diagnosisTimes(of incidents: [RunSummary.Incident]) -> [Double] {
+  /// The first diagnosis of each impairment.
+  var detections: [Detection] {
     var diagnosed: Set<Int> = []
-    var times: [Double] = []
-    for incident in incidents {
+    var detections: [Detection] = []
+    for incident in record?.incidents ?? [] {
       let new = causes(of: incident, lag: .zero).filter { !diagnosed.contains($0) }
       diagnosed.formUnion(new)
       if let first = new.first {
-        times.append(Double(incident.atNS - impairments[first].times.lowerBound.nanoseconds))
+        let time = Instant(nanoseconds: incident.atNS)
+        detections.append((time, time - impairments[first].times.lowerBound))
       }
     }
-    return times
+    return detections
   }
 }
