@@ -20,5 +20,6 @@ expect:
   - safety
   - linearizable
   - available
-  - {measure: replacements, at_least: 1, at_most: 1}
+  - {measure: replacements, at_least: 1}
+  - {measure: replacements, at_most: 1}
   - {measure: false_alarms, at_most: 0}

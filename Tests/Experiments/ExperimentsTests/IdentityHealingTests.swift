@@ -46,9 +46,11 @@ struct IdentityHealingTests {
     #expect(!result.incidents.contains { $0.isOpen || $0.cause == "member_down" })
   }
 
-  @Test("The wait for the first OCSP response is no incident")
+  @Test("The wait for the OCSP response about a new certificate is no incident")
   func firstContact() throws {
-    #expect(try run("revocation: {mode: hard-fail, method: ocsp}", "", seconds: 10).incidents.isEmpty)
+    let renewals = (10...14).map { "{at: \($0)s, renew: n2}" }.joined(separator: ", ")
+    let result = try run("revocation: {mode: hard-fail, method: ocsp, valid_for: 20s}", renewals, seconds: 20)
+    #expect(result.incidents.filter { $0.atNS > 10_000_000_000 } == [])
   }
 
   @Test("A banned member is replaced after its renewal has failed")

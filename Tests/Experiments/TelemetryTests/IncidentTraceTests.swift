@@ -80,8 +80,10 @@ struct IncidentTraceTests {
 
   @Test("Selectors tell members from spares")
   func selectors() throws {
-    let faults = ["followers", "spare", "voter", "learner"].map { "{at: 2s, for: 10ms, pause: \($0)}" }
-    let result = try Run(scenario("[\(faults.joined(separator: ", ")), {at: 3s, crash: n3}]")).perform()
+    let faults = ["followers", "spare", "voter"].map { "{at: 2s, for: 10ms, pause: \($0)}" }
+    let result = try Run(
+      scenario("[\(faults.joined(separator: ", ")), {at: 2s, pause: learner}, {at: 3s, crash: n3}]")
+    ).perform()
     let hosts = result.recording.faults.prefix(4).map { $0.occurrences.first?.hosts.map(\.name) }
     #expect(hosts == [["n2", "n3"], ["n4"], ["n1"], ["n4"]])
   }
