@@ -94,6 +94,7 @@ nav:
           - docs/reference/tested-systems.md
       - Checks:
           - docs/reference/checkers.md
+          - docs/reference/availability.md
           - docs/reference/verdicts.md
           - docs/reference/linearizability.md
           - docs/reference/isolation-models.md
