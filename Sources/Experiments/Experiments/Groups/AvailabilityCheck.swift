@@ -43,7 +43,14 @@ struct AvailabilityCheck {
 
   /// The total duration of the outages while the service was owed, including grace periods.
   var unavailability: Nanoseconds {
-    clients.outages(of: clients.operations).reduce(.zero) { total, outage in
+    // A request to a server that is down says nothing about the majority.
+    let relevant = clients.operations.filter { operation in
+      guard !operation.isServed, let window = windows.first(where: { $0.times.contains(operation.invoked) }) else {
+        return true
+      }
+      return isOwed(operation, window.state(at: operation.invoked))
+    }
+    return clients.outages(of: relevant).reduce(.zero) { total, outage in
       windows.reduce(total) { $0 + $1.times.clamped(to: outage.start..<outage.end).length }
     }
   }
