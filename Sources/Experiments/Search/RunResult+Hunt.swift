@@ -1,4 +1,5 @@
 import FaultlineExperiments
+import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlineScenarios
 import FaultlineWorld
@@ -20,8 +21,12 @@ extension Scenario {
   /// Returns a notice that lists which of this scenario's expectations were dropped from `derived`, or nil if none
   /// were dropped.
   package func notice(ofExpectationsMissingIn derived: Scenario) -> String? {
-    let names = expectations.filter { !derived.expectations.contains($0) }.map { "`\($0.name)`" }
-    return names.isEmpty ? nil : "Not checked, because added faults change the result: \(names.listed)."
+    let dropped = expectations.filter { !derived.expectations.contains($0) }
+    guard !dropped.isEmpty else { return nil }
+    let notice = "Not checked, because added faults change the result: \(dropped.map { "`\($0.name)`" }.listed)."
+    guard let limit = dropped.lazy.compactMap(\.maxOutage).first else { return notice }
+    return notice + " To limit outages while a majority is up and connected, "
+      + "expect `available: {grace: \(Units.text(limit))}`."
   }
 }
 

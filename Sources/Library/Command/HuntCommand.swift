@@ -136,14 +136,14 @@ struct HuntCommand: AsyncParsableCommand {
     if points.contains(where: \.changesWorkload) {
       own += " Some runs change the workload to expose stale reads."
     }
-    let notices = zip(variations, points).compactMap { $0.0.notice(ofExpectationsMissingIn: $1.baseline) }
-    for notice in notices.distinct { own += " \(notice)" }
+    for notice in points.compactMap(\.uncheckedNotice).distinct { own += " \(notice)" }
     if points.contains(where: { $0.baseline.recovery != nil && $0.baseline.workload?.hasFinalReads == true }) {
       own += " Runs that stop the clients early or shorten their timeout do not check the time bound of `recovers`."
     }
     Terminal.log(
       "Hunting in \(run.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(names.joined(separator: ", ")).\(own)\n"
     )
+    for warning in points.compactMap(\.durationWarning).distinct { Terminal.log("warning: \(warning)\n") }
     return points
   }
 

@@ -95,6 +95,7 @@ struct HuntReport {
       "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.baselineBehaviors.count) of them without faults, "
     text += "and \(late) new in the second half of the runs. \(outlook)\n"
     if hunt.baseline.recovery != nil { text += effects }
+    for notice in hunt.corpus.points.compactMap(\.uncheckedNotice).distinct { text += "\(notice)\n" }
     let missed = hunt.marks.filter { !$0.value && !MarkCount.isProperty($0.key) }.keys.sorted()
     // Most built-in rare events concern simulated disks and links.
     if !missed.isEmpty, !hunt.baseline.scenario.cluster.program.kind.usesRealProcesses {

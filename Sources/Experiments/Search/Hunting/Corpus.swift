@@ -65,6 +65,8 @@ package struct Corpus {
   /// The predefined fault patterns to try at the start of a hunt. Each odd-numbered run uses the next pattern until
   /// none are left.
   private let opening: [(point: Int, pattern: FaultPattern)]
+  /// The same for the even-numbered runs.
+  private let healingOpening: [(point: Int, pattern: HealingPattern)]
 
   /// Creates an empty corpus for the given sweep points.
   ///
@@ -80,6 +82,9 @@ package struct Corpus {
     }
     // A simulated program is checked at every step, so many random faults reveal more than a few patterns.
     opening = points[0].isReal ? all : Array(all.prefix(1))
+    healingOpening = HealingPattern.allCases.flatMap { pattern in
+      points.indices.filter { pattern.isPossible(at: points[$0]) }.map { ($0, pattern) }
+    }
   }
 
   // MARK: Learning
@@ -135,11 +140,13 @@ package struct Corpus {
     var draws = Draws(choices, trial: UInt64(number))
     let isWeighted = isGuided && pointStates.allSatisfy { $0.runs > 0 }
     let due = number.isMultiple(of: 2) ? nil : opening.dropFirst(number / 2).first
+    let dueHealing = number.isMultiple(of: 2) ? healingOpening.dropFirst((number - 1) / 2).first : nil
+    let duePoint = due?.point ?? dueHealing?.point
     let weights = zip(pointStates, points).map { $0.weight(nodes: $1.baseline.cluster.nodes.count) }
-    let point = due?.point ?? (isWeighted ? draws.index(weighted: weights) : roundRobinPoint(number))
+    let point = duePoint ?? (isWeighted ? draws.index(weighted: weights) : roundRobinPoint(number))
     let entries = isGuided ? pointStates[point].entries : [:]
     let entry =
-      due == nil ? Self.choose(from: entries, nodes: points[point].baseline.cluster.nodes.count, &draws) : nil
+      duePoint == nil ? Self.choose(from: entries, nodes: points[point].baseline.cluster.nodes.count, &draws) : nil
     var trial = entry?.trial ?? HuntTrial(point: point, rules: points[point].rules, environmentSeed: draws.word())
     // The baseline has no environment seed. Assign one, because other runs reach the same sites.
     if trial.environmentSeed == nil, trial.faults.isEmpty, entry?.site.kind != .progress {
@@ -153,22 +160,28 @@ package struct Corpus {
       faults.mutate(entry.trial, at: entry.site, tries: entry.tries)
     } else if let due {
       faults.draw(due.pattern, isLong: points[point].isReal)
+    } else if let dueHealing {
+      faults.draw(dueHealing.pattern, isLong: points[point].isReal)
     } else {
       faults.draw()
     }
     trial.faults = faults.faults
+    if faults.usesHealingPattern { trial.usesHealingPattern = true }
     if entry == nil { trial.workloadChanges = faults.drawWorkloadChanges() }
     trial.clientsStop = faults.clientsStop.map(CodableDuration.init)
     return job(trial, targetBehavior: entry?.site.behavior)
   }
 
-  /// Selects a corpus entry to mutate. Returns nil with a probability of at least 50 %, in which case the run uses
-  /// newly generated faults.
+  /// Selects a corpus entry to mutate. Returns nil if the run should use newly generated faults.
   ///
   /// The kind of site is chosen first, and then an entry of that kind. Otherwise function sites would dominate,
   /// because a server has far more functions than kinds of system calls.
   private static func choose(from entries: [Site.Kind: [Entry]], nodes: Int, _ draws: inout Draws) -> Entry? {
-    let kinds = Site.Kind.allCases.compactMap { entries[$0] }
+    // A step of a remediation is too brief for random faults to hit, so its share of the runs does not diminish.
+    if let steps = entries[.remediation], draws.happens(onceIn: 3) {
+      return steps[draws.index(weighted: steps.map(\.weight))]
+    }
+    let kinds = Site.Kind.allCases.filter { $0 != .remediation }.compactMap { entries[$0] }
     let weights = kinds.map { $0.map(\.weight).max() ?? 0 }
     guard let best = weights.max() else { return nil }
     // Mutation has diminishing returns: a large server has endless sites, but the best come first. Replicas also
@@ -185,8 +198,6 @@ package struct Corpus {
   /// in a random order derived from the seed.
   private func roundRobinPoint(_ number: Int) -> Int {
     var draws = Draws(choices, trial: ~UInt64((number - 1) / points.count))
-    var shuffled = Array(points.indices)
-    for index in shuffled.indices { shuffled.swapAt(index, draws.below(index + 1)) }
-    return shuffled[(number - 1) % points.count]
+    return draws.permutation(of: Array(points.indices))[(number - 1) % points.count]
   }
 }

@@ -21,6 +21,12 @@ struct Draws {
   mutating func happens(onceIn count: Int) -> Bool { below(count) == 0 }
   mutating func one<Element>(of elements: [Element]) -> Element { elements[below(elements.count)] }
 
+  mutating func permutation<Element>(of elements: [Element]) -> [Element] {
+    var result = elements
+    for index in result.indices { result.swapAt(index, below(index + 1)) }
+    return result
+  }
+
   mutating func index(weighted weights: [Double]) -> Int {
     var left = weights.reduce(0, +) * Double(word() >> 11) / Double(1 << 53)
     for (index, weight) in weights.enumerated() {

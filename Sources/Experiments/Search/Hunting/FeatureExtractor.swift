@@ -42,6 +42,7 @@ struct FeatureExtractor {
     addObservations()
     addUnsyncedSends()
     addLines()
+    if !job.point.plan.targetsMinority { addRemediations() }
     for mark in result.marks where mark.count > 0 {
       add(.mark, Self.hash(mark.name) &+ UInt64(mark.count.leadingZeroBitCount), at: nil)
     }
@@ -118,6 +119,19 @@ struct FeatureExtractor {
       let behavior = Self.hash(pattern)
       add(.line, behavior, at: count(behavior, at: line.at, on: line.process), trigger: "line: '\(pattern)'")
       lines.append((behavior, line.at))
+    }
+  }
+
+  private mutating func addRemediations() {
+    guard let group = result.group else { return }
+    let faults = result.recording.faults.flatMap(\.occurrences)
+    for step in RemediationStep.all(in: group) {
+      let active = faults.filter { $0.from <= step.at && step.at < $0.until ?? .never }
+      let kinds = Set(active.compactMap { $0.action?.kind }).sorted()
+      let moment = Site.Moment(node: nil, at: step.at - result.recording.readyAt, participants: step.participants)
+      // Dense schedules have the most combinations, but rarely leave a majority that must be available.
+      let priority = 1 / Double(max(1, kinds.count * kinds.count))
+      add(.remediation, Self.hash("\(step.signature) \(kinds)"), at: moment, priority: priority)
     }
   }
 

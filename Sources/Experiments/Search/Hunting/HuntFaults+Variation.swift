@@ -11,6 +11,9 @@ extension HuntFaults {
     let moment = draws.one(of: site.moments)
     faults = kept.faults.filter { $0.begins <= moment.at }.sorted { $0.begins < $1.begins }
     if let stop = kept.clientsStop?.wrappedValue, stop <= moment.at { clientsStop = stop }
+    if let nodes = moment.participants, let group = point.group {
+      return interrupt(nodes, at: moment.at, in: group)
+    }
     let kinds = Self.kinds(for: site).filter {
       point.kinds.contains($0) && ($0 != .partition || point.baseline.cluster.nodes.count > 1)
     }
@@ -46,7 +49,7 @@ extension HuntFaults {
     case .unsynced: Array(repeating: .power, count: 8)
     case .line: [.pause, .crash, .partition, .power]
     case .function: [.holdThread, .crash, .holdThread]
-    case .progress, .mark: []
+    case .progress, .mark, .remediation: []
     }
   }
 

@@ -43,6 +43,7 @@ struct HuntFaults {
   var clientsStop: Nanoseconds?
   /// The fault pattern of this run; nil if the faults are random.
   var pattern: FaultPattern?
+  var usesHealingPattern = false
 
   /// The maximum number of faults per run. It is lower for real programs, where shrinking costs several slow runs
   /// per fault.
@@ -72,6 +73,9 @@ struct HuntFaults {
     var own = Draws(Choices(seed: environmentSeed ?? 0), trial: 1)
     let usefulSteps = point.plan.clockError.count * 30 / point.span.count
     maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
+    if let group = point.group, group.hasIdleSpares, group.members.count > 2 {
+      if plan.targetsMinority || !own.happens(onceIn: 4) { victims = group.members }
+    }
     if plan.targetsMinority {
       var all = victims
       victims = (0..<(all.count - 1) / 2).map { _ in all.remove(at: own.below(all.count)) }
@@ -130,6 +134,10 @@ struct HuntFaults {
   // MARK: Times
 
   mutating func draw() {
+    let healing = HealingPattern.allCases.filter { $0.isPossible(at: point) }
+    if !healing.isEmpty, !draws.happens(onceIn: point.group?.loop == nil ? 2 : 3) {
+      return draw(draws.one(of: healing), isLong: false)
+    }
     let patterns = point.patterns
     if !patterns.isEmpty, draws.happens(onceIn: point.isReal || plan.targetsMinority ? 2 : 6) {
       let pattern = patterns[draws.index(weighted: patterns.map { $0.weight(at: point) })]

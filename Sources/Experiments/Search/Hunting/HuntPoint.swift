@@ -14,12 +14,15 @@ package struct HuntPoint: Sendable {
   package let baseline: Scenario
   /// The enabled fault kinds that the program supports.
   package private(set) var kinds: [HuntPlan.Kind] = []
+  /// Says which expectations are missing in `baseline`; nil if none are.
+  package let uncheckedNotice: String?
   package let plan: HuntPlan
   /// The interval in which random faults are scheduled. Targeted and triggered faults can start outside it.
   package let window: Range<Nanoseconds>
   /// A hash of all settings that determine which faults are allowed.
   let rules: UInt64
   let context: FaultContext
+  let group: HuntGroup?
   /// The baseline scenario with random thread scheduling; nil if the program does not support it.
   private let shuffled: Scenario?
 
@@ -39,6 +42,13 @@ package struct HuntPoint: Sendable {
       && !baseline.settle.skipped.contains(.failover)
   }
 
+  /// A warning that the runs are too short for the scenario's control loop; nil if they are long enough.
+  package var durationWarning: String? {
+    guard let repair = group?.repairTime, repair > span else { return nil }
+    return "faults last at most \(HumanFormat.duration(span.count)), but the control loop needs about "
+      + "\(HumanFormat.duration(repair.count)) to replace a member; use a longer `duration` or lower `thresholds`"
+  }
+
   var span: Nanoseconds { window.upperBound - window.lowerBound }
   var isReal: Bool { baseline.cluster.program.kind.usesRealProcesses }
   var hasDatagrams: Bool { baseline.network.base.transport == .datagram }
@@ -51,6 +61,8 @@ package struct HuntPoint: Sendable {
   /// The longest outage that the scenario's expectations allow. Nil if there is no such limit, or if the hunt does
   /// not restrict faults to a minority of the nodes. If a limit applies, no fault targets the clients.
   var maxOutage: Nanoseconds? { baseline.expectations.lazy.compactMap(\.maxOutage).first }
+  /// Whether an expectation depends on clients that keep running with their configured timeout.
+  var limitsOutages: Bool { maxOutage != nil || group?.timeLimit != nil }
   var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
   var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
 
@@ -66,8 +78,10 @@ package struct HuntPoint: Sendable {
       $0.expectations = $0.expectationsUnderAnyFault + outages
     }
     baseline = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
+    uncheckedNotice = scenario.notice(ofExpectationsMissingIn: baseline)
     shuffled = baseline.setting("cluster.server.threads", to: "random")
     context = ScenarioReader.faultContext(of: baseline)
+    group = HuntGroup(baseline, exempting: plan.exemptNodes)
     window = Self.window(of: baseline)
     var digest = Digest()
     digest.fold(bytes: Array("\(scenario.huntText) \(baseline.cluster.nodes) \(window.upperBound.count)".utf8))
@@ -83,13 +97,15 @@ package struct HuntPoint: Sendable {
 
   /// Whether the clients can stop at this time and still perform their final reads.
   func canStopClients(at time: Nanoseconds) -> Bool {
-    baseline.workload?.hasFinalReads == true && window.contains(time) && maxOutage == nil
+    baseline.workload?.hasFinalReads == true && window.contains(time) && !limitsOutages
   }
 
   /// Returns whether a trial can be mutated. If faults must stay within a minority of the nodes, a trial that
-  /// targets `leader` cannot be mutated, because a different node might then be the leader.
+  /// targets `leader` cannot be mutated, because a different node might then be the leader. The same
+  /// applies to a `HealingPattern`, which chooses its own nodes.
   func canMutate(_ trial: HuntTrial) -> Bool {
-    !plan.targetsMinority || trial.faults.allSatisfy { $0.subject != "leader" }
+    guard plan.targetsMinority else { return true }
+    return trial.usesHealingPattern != true && trial.faults.allSatisfy { $0.subject != "leader" }
   }
 
   func action(of fault: HuntTrial.Fault) -> PlannedFault.Branch? {
@@ -159,7 +175,13 @@ package struct HuntPoint: Sendable {
     let margin = max(span / 6, baseline.workload?.timeout ?? .zero)
     let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
     let needed = scenario.expectations == baseline.expectations ? .zero : aftermath
-    scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
+    var shift = needed - unused
+    // A time limit can be exceeded only in a run that outlasts it.
+    if let limit = group?.timeLimit, let workload = baseline.workload {
+      let end = Instant.zero + lastEnd + delays.longest + limit + workload.timeout * 2
+      shift = max(shift, min(end - workload.stop, baseline.duration))
+    }
+    scenario.moveEnd(by: .milliseconds(shift.count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
     for change in trial.workloadChanges ?? [] where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault, planned in
@@ -188,7 +210,7 @@ package struct HuntPoint: Sendable {
 }
 
 extension Scenario.Expectation {
-  fileprivate var maxOutage: Nanoseconds? {
+  var maxOutage: Nanoseconds? {
     guard case .measure(let expected) = self, expected.measure == .unavailability, expected.direction == .atMost,
       case .duration(let time) = expected.bound
     else { return nil }

@@ -51,11 +51,12 @@ package struct HuntTrial: Codable, Sendable {
   var faults: [Fault] = []
   /// The time after which clients issue only final reads; nil if they do not stop early.
   var clientsStop: CodableDuration?
+  var usesHealingPattern: Bool?
 
   private enum CodingKeys: String, CodingKey {
     case point, rules
     case environmentSeed = "world"
-    case workloadChanges, faults, clientsStop
+    case workloadChanges, faults, clientsStop, usesHealingPattern
   }
 
   package var faultCount: Int { faults.count }

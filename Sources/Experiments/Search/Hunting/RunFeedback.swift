@@ -51,7 +51,9 @@ package struct RunFeedback: Codable, Sendable {
     for index in sites.indices {
       let usable = sites[index].moments.filter { $0.at >= .zero && $0.at < end }
       // A behavior seen only at first startup must stay novel for restarts, where a fault can target it.
-      if usable.isEmpty, [.call, .line, .unsynced].contains(sites[index].kind) { sites[index].behavior &+= 1 }
+      if usable.isEmpty, [.call, .line, .unsynced, .remediation].contains(sites[index].kind) {
+        sites[index].behavior &+= 1
+      }
       sites[index].moments = usable.count <= 4 ? usable : (0..<4).map { usable[$0 * usable.count / 4] }
     }
   }

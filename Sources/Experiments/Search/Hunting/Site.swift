@@ -9,6 +9,8 @@ struct Site: Codable, Sendable {
     /// A rare event, together with the order of magnitude of how often it occurred. The times at which it occurred
     /// are not recorded.
     case mark
+    /// A step of a remediation, together with the kinds of the faults that are active.
+    case remediation
   }
 
   struct Moment: Codable, Sendable {
@@ -19,6 +21,8 @@ struct Site: Codable, Sendable {
     /// `nth` matching event after this time.
     @CodableDuration var since = Nanoseconds.zero
     var nth = 1
+    /// The nodes involved, if this is a step of a remediation.
+    var participants: RemediationStep.Participants?
   }
 
   let kind: Kind
@@ -49,7 +53,7 @@ extension Site.Kind {
     case .unsynced: 16
     case .call: 4
     case .line: 2
-    case .function, .mark: 1
+    case .function, .mark, .remediation: 1
     }
   }
 }

@@ -26,7 +26,7 @@ enum WorkloadChange: String, Codable, CaseIterable {
     case .oneKey: !functions.contains(.append) && !functions.contains(.add)
     case .fewerWrites: true
     // Simulated clients already have a per-attempt timeout, and a timed-out operation counts toward an outage.
-    case .shortTimeout: point.isReal && point.maxOutage == nil
+    case .shortTimeout: point.isReal && !point.limitsOutages
     }
   }
 
