@@ -23,4 +23,4 @@ expect:
   - safety
   - linearizable
   - available: {grace: 4s}
-  - redundancy: {within: 10s}
+  - redundancy: {within: 8s}

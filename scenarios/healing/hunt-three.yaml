@@ -22,4 +22,4 @@ expect:
   - safety
   - linearizable
   - available: {grace: 4s}
-  - redundancy: {within: 10s}
+  - redundancy: {within: 8s}

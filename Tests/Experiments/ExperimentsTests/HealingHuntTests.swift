@@ -43,10 +43,10 @@ struct HealingHuntTests {
     #expect(result.verdict == .pass)
   }
 
-  @Test("A hunt finds a loop that never replaces a member")
+  @Test("A hunt finds a loop that never replaces a member", .slow)
   func idleLoop() throws {
-    let result = try run(losses, of: corpus("five-in-zones", ("cluster.raft.healing.policy", "none"))).perform()
-    #expect(result.symptom == "redundancy")
+    let corpus = try corpus("three", ("cluster.raft.healing.policy", "none"))
+    #expect(try (1...40).contains { try run($0, of: corpus).perform().symptom == "redundancy" })
   }
 
   @Test("A zone fails as a whole, except for its exempt nodes")

@@ -53,6 +53,8 @@ extension HuntFaults {
 
   /// Returns a duration that ends during or after the manager's reaction to a fault.
   private mutating func drawReactionTime(of group: HuntGroup) -> Nanoseconds {
+    // Each fault restarts the time limits, so only a long pause between faults exposes a manager that is stuck.
+    if let limit = group.timeLimit, draws.happens(onceIn: 4) { return draws.time(limit * 5 / 4, limit * 3 / 2) }
     guard let repair = group.repairTime else { return draws.time(span / 8, span / 2) }
     return draws.time(repair * 2 / 3, repair * 2)
   }
@@ -103,11 +105,14 @@ extension HuntFaults {
     let kind = point.outageKinds[0]
     let usesSelectors = [.crash, .power].contains(kind) && !draws.happens(onceIn: 3)
     let order = draws.permutation(of: group.members) + replacements
+    // In half of the runs, the last loss outlasts the time limits.
+    let lastStart = window.upperBound - (draws.happens(onceIn: 2) ? group.timeLimit ?? .zero : .zero)
     var start = first
     for name in order.prefix(min(maxFaults, group.tolerance + replacements.count)) {
       let selector = usesSelectors ? drawMember(or: nil) : nil
       addOutage(selector == nil ? drawOutageKind() : kind, of: [selector ?? name], at: start, for: span)
-      start = start + drawReactionTime(of: group) * 3 / 2
+      start = start + drawReactionTime(of: group) * 5 / 4
+      if start > lastStart { return }
     }
   }
 

@@ -1,0 +1,7 @@
+name: consul-8118
+extends: consul.yaml
+description: Autopilot removes a rebooting server, so that the next reboot loses the quorum. MIN_QUORUM=3 prevents this.
+expected_verdict: {violation: available}
+faults:
+  - {at: 3s, for: 22s, crash: n1}
+  - {at: 30s, for: 25s, crash: n2}
