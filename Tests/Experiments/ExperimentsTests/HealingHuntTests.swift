@@ -11,7 +11,7 @@ import Testing
 @Suite("Hunts in self-healing clusters")
 struct HealingHuntTests {
   /// The numbers of the runs with which a hunt first tries these patterns.
-  private let (rolling, losses, zoneOutage) = (2, 4, 8)
+  private let rolling = 2, losses = 4, zoneOutage = 8
 
   private func corpus(_ name: String = "three", _ settings: (String, String)...) throws -> Corpus {
     let path = "\(Repository.root)/scenarios/healing/hunt-\(name).yaml"
@@ -61,7 +61,9 @@ struct HealingHuntTests {
   func faultOfLearner() throws {
     var corpus = try corpus("three", ("hunt.without", "[partition, latency, link]"))
     let parent = try run(losses, of: corpus).perform()
-    corpus.learn(RunFeedback(of: corpus.job(losses), parent), verdict: parent.verdict)
+    var feedback = RunFeedback(of: corpus.job(losses), parent)
+    NoveltyFilter().reduce(&feedback)
+    corpus.learn(feedback, verdict: parent.verdict)
     let mutations = (10...200).lazy.map { [corpus] in run($0, of: corpus) }.filter { $0.seed == parent.seed }
     let hitsLearner = try mutations.contains { mutation in
       let result = try mutation.perform()

@@ -42,7 +42,7 @@ struct FeatureExtractor {
     addObservations()
     addUnsyncedSends()
     addLines()
-    if !job.point.plan.targetsMinority { addRemediations() }
+    if job.point.group != nil, !job.point.plan.targetsMinority { addRemediations() }
     for mark in result.marks where mark.count > 0 {
       add(.mark, Self.hash(mark.name) &+ UInt64(mark.count.leadingZeroBitCount), at: nil)
     }

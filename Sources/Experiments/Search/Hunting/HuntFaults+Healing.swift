@@ -100,7 +100,7 @@ extension HuntFaults {
   /// The lost nodes return when the fault window ends, like those of a written fault without `for`. Recovery and final
   /// reads are therefore owed even if a majority was lost.
   private mutating func addLosses(in group: HuntGroup, from first: Nanoseconds) {
-    let replacements = group.loop == nil || point.plan.targetsMinority ? [] : group.spares
+    let replacements = group.replacesMembers && !point.plan.targetsMinority ? group.spares : []
     // A selector would match a paused or partitioned node again.
     let kind = point.outageKinds[0]
     let usesSelectors = [.crash, .power].contains(kind) && !draws.happens(onceIn: 3)
@@ -155,7 +155,7 @@ extension HuntFaults {
 
   /// Disturbs a remediation of the parent run, whose earlier faults are in `faults`.
   mutating func interrupt(_ nodes: RemediationStep.Participants, at time: Nanoseconds, in group: HuntGroup) {
-    guard let interval = group.loop?.interval else { return }
+    let interval = group.loop?.interval ?? span / 100
     let others = nodes.voters.filter { $0 != nodes.leader && $0 != nodes.subject && !nodes.newcomers.contains($0) }
     let roles = [[nodes.manager], [nodes.leader].compactMap(\.self), nodes.newcomers, others, [nodes.subject]]
       .map { $0.filter { !point.plan.exemptNodes.contains($0) } }.filter { !$0.isEmpty }

@@ -18,6 +18,8 @@ struct HuntGroup: Sendable {
   let timeLimit: Nanoseconds?
   /// Whether the other nodes only wait to become members. In a mesh, they serve requests.
   let hasIdleSpares: Bool
+  /// Whether spares are expected to take the place of lost members.
+  let replacesMembers: Bool
 
   /// Returns nil if the scenario has no such group, or if all of its members are exempt from faults.
   init?(_ scenario: Scenario, exempting exempt: [String]) {
@@ -35,6 +37,8 @@ struct HuntGroup: Sendable {
     loop = plan.loop
     timeLimit = scenario.expectations.compactMap(\.groupTimeLimit).max()
     hasIdleSpares = !spares.isEmpty && !scenario.cluster.program.about.heals
+    replacesMembers =
+      loop != nil || scenario.expectations.contains { if case .redundancy = $0 { true } else { false } }
     guard loop != nil || timeLimit != nil, !members.isEmpty else { return nil }
   }
 
