@@ -35,7 +35,7 @@ struct IncidentRows {
   private static let maxRows = 6
   private static let maxBars = 1_000
   /// The approximate number of label characters across the whole run.
-  private static let charactersPerRow: Int64 = 170
+  private static let charactersPerRow: Int64 = 155
 
   private(set) var bars: [Bar] = []
   /// For each row, the time until which bars and labels occupy it.
