@@ -50,6 +50,7 @@ nav:
           - docs/how-to/compose.md
           - docs/how-to/images.md
           - docs/how-to/clusters.md
+          - docs/how-to/heal-real-servers.md
           - docs/how-to/clients.md
           - docs/how-to/existing-tests.md
           - docs/how-to/your-own-programs.md

@@ -1,3 +1,4 @@
+import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -44,6 +45,10 @@ extension HostRole {
 }
 
 final class IdleRole: HostRole {
+  let program: ServerSettings.Program?
+
+  init(_ program: ServerSettings.Program? = nil) { self.program = program }
+
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
     host.effects.append(.reply(request, .failed("the client does not run")))
   }
@@ -76,6 +81,8 @@ struct StepObservations {
   /// A description of how the host's command exited, if it exited and will not be restarted.
   var finish: String?
   var hasStartedServer = false
+  var healing: [HealerOutput] = []
+  var policyFailure: String?
   /// Error messages for output that could not be parsed. The host name is prepended to each message.
   var parseErrors: [String] = []
 }

@@ -1,3 +1,4 @@
+import FaultlineGroups
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -24,6 +25,9 @@ package struct MachineChecker: ProgramChecker {
   private var claims: [Int: UInt64] = [:]
   /// An arbitrary host, used to access the state that all hosts share.
   private var host: MachineHost?
+  /// Nil unless the scenario has a `membership`.
+  var groupRecorder: GroupRecorder?
+  package var group: GroupRecord? { groupRecorder?.record }
   package var processes: ProcessReport? { report }
   package var violations: [Violation] { report.violations }
   package var isViolated: Bool { report.endsRun }
@@ -41,6 +45,10 @@ package struct MachineChecker: ProgramChecker {
       observeServer(input, on: host, at: now)
     } else {
       observeClient(input, effects, on: host, at: now)
+    }
+    groupRecorder?.observe(host, at: now)
+    for violation in groupRecorder?.takeViolations() ?? [] {
+      report.violate(violation.invariant, on: violation.process, at: now, violation.detail)
     }
     ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
     if host.capturesPackets { capture(effects, at: now) }
@@ -65,17 +73,28 @@ package struct MachineChecker: ProgramChecker {
       report.remark =
         "\(host.name) logged that a certificate is not yet valid; set the run's date with `clocks.start`"
     }
-    if let failure = host.failure {
-      let detail = "\(host.name) \(host.secrets.sanitized(failure.detail))"
-      switch failure.cause {
-      case .program(let invariant):
-        report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
-      case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
-      case .limit(let limit): report.hit(limit: limit, at: now, detail)
-      }
-    }
+    if let failure = host.failure { record(failure, of: process, at: now) }
+    checkExits(at: now, isAtEnd: false)
     if let failure = host.lifecycle.failure { report.giveUp(failure) }
     maelstrom?.observe(input, effects, host, at: now, &report)
+  }
+
+  private mutating func record(_ failure: ProcessFailure, of process: Int, at now: Instant) {
+    guard let host else { return }
+    let detail = "\(host.cluster.names[process]) \(host.secrets.sanitized(failure.detail))"
+    switch failure.cause {
+    case .program(let invariant):
+      report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
+    case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
+    case .limit(let limit): report.hit(limit: limit, at: now, detail)
+    }
+  }
+
+  /// Reports a member whose server has exited although it was not removed.
+  private mutating func checkExits(at now: Instant, isAtEnd: Bool) {
+    guard let membership = host?.lifecycle.membership else { return }
+    membership.now = now
+    if let exit = membership.takeUnexplainedExit(isAtEnd: isAtEnd) { record(exit.failure, of: exit.node, at: now) }
   }
 
   private mutating func observeServer(_ input: Input<Watched>, on host: MachineHost, at now: Instant) {
@@ -119,6 +138,7 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func observeCrash(process: Int, at now: Instant) {
     settingUp[process] = nil
+    groupRecorder?.observeCrash(of: NodeID(UInt32(process)), at: now)
     host?.ledger.dropOperations(of: process)
     host?.ledger.witness?.observeCrash()
     maelstrom?.observeCrash(of: process)
@@ -127,6 +147,12 @@ package struct MachineChecker: ProgramChecker {
   package mutating func observeDataLoss(process: Int) {}
 
   package mutating func finish(at end: Instant) {
+    checkExits(at: end, isAtEnd: violations.isEmpty)
+    if let host, host.lifecycle.isReady,
+      let reason = host.lifecycle.membership?.inconclusiveReason ?? host.lifecycle.healing?.inconclusiveReason
+    {
+      report.inconclusiveReasons.append(host.secrets.sanitized(reason))
+    }
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host { report.unreachedTriggers = host.triggers.inconclusiveReasons { host.cluster.names[$0.index] } }
     report.inconclusiveReasons +=
@@ -146,11 +172,14 @@ package struct MachineChecker: ProgramChecker {
   package static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64)
     -> StopReason
   {
-    guard let phases = (simulation.plan.system as? MachineSystem)?.phases else {
+    guard let system = simulation.plan.system as? MachineSystem else {
       preconditionFailure("real programs require a MachineSystem")
     }
+    let phases = system.phases
+    let control = system.hosts[0].lifecycle.control
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
+      control.advance(&simulation, system.hosts)
       let isAtEnd = stop == .reached && simulation.now == simulation.end
       if isAtEnd || stop == .budget && phases.hasNewCompletions { phases.advance(&simulation) }
       guard stop == .budget else { return stop }

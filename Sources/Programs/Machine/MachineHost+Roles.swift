@@ -18,7 +18,15 @@ extension MachineHost {
   }
 
   func expandLists(_ text: String) -> String {
-    text.replacingLists { cluster.list($0, for: index, lifecycle.absent) }
+    text.replacingLists { cluster.list($0, for: index, lifecycle.unlisted(for: index)) }
+  }
+
+  /// Erases the disk, so that the setup runs again at the server's next start.
+  func wipe() {
+    note("the disk is wiped")
+    disk?.wipe()
+    isSetUp = false
+    isDamaged = false
   }
 
   /// Compiles a regular expression, replacing each placeholder with a pattern that matches its value.

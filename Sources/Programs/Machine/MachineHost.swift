@@ -64,13 +64,17 @@ final class MachineHost: @unchecked Sendable {
   private(set) var firstStart: Instant?
   private(set) var hasPower = true
   private(set) var faults = HostState()
+  /// Keeps the server stopped until a manager starts it.
+  var orderedStop: ServerStop?
+  /// The delay of the server's next start.
+  var startDelay: Nanoseconds?
   /// The most recent error from a task's command.
   var lastError: String?
   /// The number of commands that tasks have started.
   var jobs: UInt64 = 0
   /// The file corruption faults to apply at the host's next start.
   var damages: [(damage: Damage, seed: UInt64, fault: Int)] = []
-  private(set) var isDamaged = false
+  var isDamaged = false
   /// Whether the disk contains the scenario's files and the result of the setup command.
   var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
   private(set) var hasEverBeenSetUp = false
@@ -270,6 +274,7 @@ final class MachineHost: @unchecked Sendable {
     failure = nil
     network.stack.clock = context.monotonic
     wall = context.wallReading
+    lifecycle.healing?.recordsTelemetry = context.telemetry
     disk?.clock = clock
     do {
       try take(input, makeRole, &context)
@@ -280,7 +285,7 @@ final class MachineHost: @unchecked Sendable {
         try run(&context)
       }
       // An action stopped the server and now allows it to restart, possibly as another variant.
-      if service == .stopped, faults.stop == nil {
+      if service == .stopped, faults.stop == nil, orderedStop == nil {
         role = try prepare(makeRole())
         try run(&context)
       }
@@ -308,9 +313,7 @@ final class MachineHost: @unchecked Sendable {
       firstStart = firstStart ?? clock
       role = new
       if image != nil { tasks.append(NameServer()) }
-      tasks +=
-        isInspectionOnly
-        ? [] : program.listeners(isClient: index >= cluster.nodes) + (lifecycle.template?.tasks(on: self) ?? [])
+      if !isInspectionOnly { tasks += program.listeners(hasServer: new is ServerNode) + lifecycle.tasks(on: self) }
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)

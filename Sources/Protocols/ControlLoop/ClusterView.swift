@@ -64,6 +64,9 @@ public struct ClusterView: Hashable, Sendable {
   package var commit: UInt64 = 0
   /// Whether a configuration is joint or not yet committed.
   package var isChanging = false
+  /// Whether a quorum also requires a leader. A loop outside of the cluster has no other evidence that the voters
+  /// reach each other.
+  package var needsLeader = false
 
   package init(members: [Member], leader: NodeID?) {
     self.members = members
@@ -74,7 +77,8 @@ public struct ClusterView: Hashable, Sendable {
 
   /// Whether a majority of the voters responds to the loop.
   public var hasQuorum: Bool {
-    members.count { $0.role == .voter && $0.isReachable } * 2 > members.count { $0.role == .voter }
+    if needsLeader, leader == nil { return false }
+    return members.count { $0.role == .voter && $0.isReachable } * 2 > members.count { $0.role == .voter }
   }
 
   public subscript(node: NodeID) -> Member? { members.first { $0.node == node } }

@@ -119,6 +119,10 @@ package struct ClusterHealer: Sendable {
       let abnormal = settings.value.loop.system.sensors.filter { $0.cause.map(member.symptoms.contains) == true }
       tracked += abnormal.map { Series($0.metric, member.node) }
     }
+    // A replacement that began with the removal is about to add the missing voter.
+    if settings.value.removesFirst, running?.decision.remedy == .replace {
+      tracked.removeAll { $0.metric == .missingVoters }
+    }
     for series in tracked {
       if let member = view[series.subject], member.role != .spare {
         loop.observe(Sample(series, series.metric.sample(member[series.metric]), at: now))

@@ -14,6 +14,8 @@ package struct ClusterHealingSettings: Hashable, Sendable {
   /// The minimum time before a remediation is repeated. It doubles with each repetition.
   package var cooldown = Nanoseconds.seconds(10)
   package var disabledSafeguards: [Safeguard] = []
+  /// Whether a dead voter is removed before its replacement is added, because the system rejects the other order.
+  package var removesFirst = false
 
   /// The configured number of voters. Set by `prepared`.
   package private(set) var size = 0

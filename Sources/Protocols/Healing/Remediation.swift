@@ -48,9 +48,15 @@ struct Remediation: Sendable {
       return safeguards.successor.map { .step(.transferLeadership(to: $0)) } ?? .ended(.failed)
     case .addVoter: return view.voters.count >= view.size ? .ended(.done) : addVoter(replacing: nil, safeguards)
     case .replace, .remove:
-      guard let role = view[subject]?.role, role != .spare else { return .ended(.done) }
+      let removesFirst = decision.remedy == .replace && safeguards.settings.removesFirst
+      guard let role = view[subject]?.role, role != .spare else {
+        return removesFirst && view.voters.count < view.size ? addVoter(replacing: nil, safeguards) : .ended(.done)
+      }
       guard subject != view.leader else { return .ended(.failed) }
       if decision.remedy == .replace, view.voters.count <= view.size {
+        // A dead voter contributes to no quorum, so its removal cannot cost one.
+        let canRemove = removesFirst && role == .voter && view[subject]?.isAlive == false && view.hasQuorum
+        if canRemove, safeguards.spare(replacing: subject) != nil { return .step(.remove(subject)) }
         return addVoter(replacing: subject, safeguards)
       }
       return safeguards.danger(of: .remove, to: subject) == nil ? .step(.remove(subject)) : .ended(.failed)

@@ -39,7 +39,8 @@ package struct GroupRecorder: Sendable {
   package init(_ scenario: Scenario, healing: ClusterHealingSettings?) {
     names = scenario.cluster.nodes
     system = healing?.loop.system ?? .cluster
-    checksSize = healing?.applies(.minimumSize) == true && !scenario.scriptsMembership
+    checksSize =
+      healing?.applies(.minimumSize) == true && healing?.removesFirst == false && !scenario.scriptsMembership
     group = GroupRecord(voters: scenario.group.members.sorted().map { scenario.cluster.nodes[$0.index] })
   }
 

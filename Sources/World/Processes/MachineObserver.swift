@@ -155,6 +155,16 @@ package final class MachineObserver {
 
   // MARK: Trigger points
 
+  /// Fires the triggers that match a line which the simulator has written on behalf of the node.
+  package func observe(line: String) {
+    for (position, watch) in triggers.watches.enumerated()
+    where watch.trigger.nodes.contains(node) && watch.pattern?.matches(line) == true {
+      guard !watch.trigger.needsUnsynced || disk?.hasUnsyncedChanges == true else { continue }
+      triggers.watches[position].seen += 1
+      if watch.seen + 1 == watch.trigger.nth { notifications.append(.reached(watch.number)) }
+    }
+  }
+
   private func halts(at point: vt_trigger_point) -> Bool {
     let call = point.call
     if let call, let crashStates { list(call, point, parts: crashStates) }

@@ -63,6 +63,39 @@ extension Simulation {
   }
 }
 
+/// Lets a manager within the simulation operate other nodes.
+extension Simulation {
+  /// Returns whether no fault keeps the target down or paused, or drops all packets between the two hosts.
+  package func canReach(_ target: Int, from source: Int) -> Bool {
+    let host = NodeID(UInt32(target))
+    let other = NodeID(UInt32(source))
+    // Unlike `state(of:)`, this ignores whether the host is absent.
+    var state = HostState()
+    for fault in faults.active where fault.acts(on: host, incarnation: processes[target].incarnation) {
+      fault.action.fault.change(&state)
+    }
+    return !state.isDown && !state.isPaused
+      && [(host, other), (other, host)].allSatisfy { from, to in
+        !faults.active.contains { $0.action.fault.cut != nil && $0.acts(from: from, to: to) }
+          && faults.profile(from: from, to: to, plan.network).loss != .one
+      }
+  }
+
+  /// Starts an absent node, or wakes a node so that it starts its stopped server.
+  package mutating func startServer(of index: Int, variant: Int?) {
+    if let variant { processes[index].variant = variant }
+    processes[index].program = plan.program(of: index, variant: processes[index].variant)
+    absent.removeAll { $0.index == index }
+    update(NodeID(UInt32(index)))
+    if isUp(index) { wake(index) }
+  }
+
+  /// Records that a node is not part of the cluster at the end of the run.
+  package mutating func markAbsent(_ index: Int) {
+    if !absent.contains(where: { $0.index == index }) { absent.append(NodeID(UInt32(index))) }
+  }
+}
+
 /// Lets a simulation of real programs continue past its planned duration, for the settle and verify phases.
 extension Simulation {
   /// Extends the run, if necessary, so that it continues for at least `length` from now.

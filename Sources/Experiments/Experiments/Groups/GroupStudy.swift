@@ -74,6 +74,13 @@ struct GroupStudy {
   }
 
   private func isExplained(_ incident: RunSummary.Incident) -> Bool {
+    // The subject of this diagnosis is the leader, which need not have a fault.
+    if incident.cause == "too_few_voters", let record,
+      let membership = record.memberships.last(where: { $0.atNS <= incident.atNS }),
+      membership.voters.count < record.size
+    {
+      return true
+    }
     // A certificate ages because of a fault in the identity system, long before a link fails.
     if incident.cause.hasPrefix("identity_") { return clients.hadFaults }
     return !causes(of: incident, lag: Self.symptomLifetime).isEmpty

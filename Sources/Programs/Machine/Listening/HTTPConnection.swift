@@ -1,7 +1,7 @@
 import FaultlineCompression
 import FaultlineSockets
 
-/// An HTTP/1.1 connection (RFC 9112) between the simulator and a program on the same simulated machine. An HTTP
+/// An HTTP/1.1 connection (RFC 9112) between the simulator and a program on a simulated machine. An HTTP
 /// library cannot be used, because the socket belongs to the simulated network.
 struct HTTPConnection {
   struct Message {
@@ -76,5 +76,19 @@ struct HTTPConnection {
     received = Array(rest)
     if headers["content-encoding"] == "gzip" { message.body = Gzip.decompressed(message.body) ?? message.body }
     return message
+  }
+}
+
+extension NetworkStack {
+  /// Opens a socket on which the simulator accepts connections from programs.
+  mutating func openListener(at address: SocketAddress) throws -> Int {
+    var options = SocketOptions()
+    options.reusesAddress = true
+    options.acceptsIPv6 = true
+    let socket = open(isStream: true)
+    configure(socket, options)
+    try bind(socket, to: address)
+    try listen(socket, backlog: 128)
+    return socket
   }
 }

@@ -96,7 +96,7 @@ final class Scraper: HostTask {
 
 extension Scrape.Sample {
   /// Parses a line such as `name{label="value"} 1.5`, ignoring a trailing timestamp or exemplar.
-  fileprivate init?(_ line: ArraySlice<UInt8>) {
+  init?(_ line: ArraySlice<UInt8>) {
     var rest = line
     func skip(_ character: Unicode.Scalar) -> Bool {
       rest = rest.drop { $0 <= 32 }

@@ -27,7 +27,8 @@ final class TraceReceiver: HostTask {
   }
 
   func advance(on host: MachineHost) throws -> Bool {
-    let socket = try listener ?? listen(on: &host.network.stack)
+    let socket =
+      try listener ?? host.network.stack.openListener(at: SocketAddress(ip: SocketAddress.any, port: Self.port))
     listener = socket
     while let (new, _) = try? host.network.stack.accept(socket) { connections.append(HTTPConnection(new)) }
     for index in connections.indices.reversed() {
@@ -37,17 +38,6 @@ final class TraceReceiver: HostTask {
       if connections[index].isAtEnd { host.network.stack.close(connections.remove(at: index).socket) }
     }
     return true
-  }
-
-  private func listen(on stack: inout NetworkStack) throws -> Int {
-    var options = SocketOptions()
-    options.reusesAddress = true
-    options.acceptsIPv6 = true
-    let socket = stack.open(isStream: true)
-    stack.configure(socket, options)
-    try stack.bind(socket, to: SocketAddress(ip: SocketAddress.any, port: Self.port))
-    try stack.listen(socket, backlog: 128)
-    return socket
   }
 
   private func respond(

@@ -62,7 +62,10 @@ struct ProbeQueue {
 
   private var ledger: ServiceLedger { hosts[0].ledger }
 
-  func isDead(_ route: Route) -> Bool { failures[route, default: 0] >= Self.maxFailuresPerRoute }
+  func isDead(_ route: Route) -> Bool {
+    failures[route, default: 0] >= Self.maxFailuresPerRoute
+      || route.server.map(hosts[0].lifecycle.isExcused) == true
+  }
 
   mutating func append(_ more: [Entry]) { entries += more }
 

@@ -113,6 +113,7 @@ final class RunPhases {
       guard verifier?.verify(&simulation, context) ?? true else { return nil }
       guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
       completeReport(context)
+      for node in hosts.indices where lifecycle.isExcused(node) { simulation.markAbsent(node) }
       return .complete
     case .complete: return nil
     }
@@ -221,7 +222,7 @@ final class RunPhases {
     let now = simulation.now
     let exits = simulation.checker.processes?.exits ?? []
     var needsBaseline = false
-    let failures = context.nodes.compactMap { node in
+    let failures = context.nodes.filter { !lifecycle.isExcused($0) }.compactMap { node in
       let check = NodeRecoveryCheck(
         host: hosts[node], exits: exits.filter { $0.process == node }, scenario: scenario, context: context,
         baseline: {

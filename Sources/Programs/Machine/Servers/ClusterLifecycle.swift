@@ -1,6 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineScenarios
 import FaultlineWorld
 
 /// Tracks cluster membership and startup progress. All hosts of a run share one instance.
@@ -30,6 +31,9 @@ final class ClusterLifecycle {
   private var stages: [Stage] = []
   private var hosts: [Unmanaged<MachineHost>] = []
   let volumes = RunVolumes()
+  let control = NodeControl()
+  private(set) var membership: TrueMembership?
+  var healing: HealingRun?
   private var limit = Nanoseconds.zero
   private(set) var template: TemplateRun?
   /// The `depends_on` conditions of each node that has not started yet.
@@ -44,6 +48,8 @@ final class ClusterLifecycle {
   /// Creates the startup stages from the settings. This object does not retain `hosts`, because they own it.
   init(_ settings: ServerSettings, hosts: [MachineHost], template: TemplateRun?) {
     self.hosts = hosts.map(Unmanaged.passUnretained)
+    control.variantNames = [Scenario.baseVariant] + settings.variantNames
+    membership = settings.membership.map { TrueMembership($0, candidates: settings.candidates) }
     guard settings.hasStartUp || template != nil else { return }
     self.template = template
     for (node, program) in settings.overrides
@@ -82,6 +88,25 @@ final class ClusterLifecycle {
     } else {
       absent.remove(node)
     }
+  }
+
+  /// Whether the node is a spare, a learner or a former member, and therefore need not serve clients.
+  func isExcused(_ node: Int) -> Bool { membership?.isExcused(node) ?? false }
+  func servesClients(_ node: Int) -> Bool { serving.contains(node) && !isExcused(node) }
+
+  /// Returns the nodes that lists such as `${peers}` omit on the given host.
+  func unlisted(for host: Int) -> Set<Int> {
+    guard let membership else { return absent }
+    let covered = membership.candidates.filter(membership.covers)
+    return absent.subtracting(covered).union(covered.filter { membership.known[$0] == nil && $0 != host })
+  }
+
+  /// Creates the tasks that the cluster's settings add to a new incarnation of a host.
+  func tasks(on host: MachineHost) -> [any HostTask] {
+    var tasks: [any HostTask] = template?.tasks(on: host) ?? []
+    if let membership, membership.candidates.contains(host.index) { tasks.append(MembershipProbe(membership)) }
+    if let healing, healing.settings.node == host.name { tasks.append(HealingTask(healing, on: host.index)) }
+    return tasks
   }
 
   /// Returns whether `node` is a one-time job, meaning that another node waits for it to finish.

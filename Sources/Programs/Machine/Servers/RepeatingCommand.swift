@@ -42,6 +42,11 @@ final class RepeatingCommand {
     self.timeout = timeout
   }
 
+  /// Creates the command of a `run` step.
+  convenience init(_ step: OperatorStep, _ values: [String: String]) {
+    self.init(step.command, values, label: "run", pause: .milliseconds(500))
+  }
+
   func skipPause() { if process == nil { deadline = .zero } }
 
   /// Starts or polls the command. Returns its result if it just ended.
@@ -128,14 +133,20 @@ extension MachineHost {
     guard let step = order.task as? OperatorStep else { return }
     let subject = cluster.placeholders(of: order.subject.index)
     let values = ["node": subject["name"] ?? "", "node.ip": subject["ip"] ?? ""]
+    guard step.kind == .run else {
+      let failure = apply(step, values)
+      return observer.notifications.append(.finished(order.number, failure: failure))
+    }
+    let task = CommandTask(RepeatingCommand(step, values), action: order.number, retries: step.retries) {
+      $0.observer.notifications.append(.finished(order.number, failure: $1))
+    }
+    tasks.append(task)
+  }
+
+  /// Performs a `signal` or `files` step. Returns the reason if it fails.
+  func apply(_ step: OperatorStep, _ values: [String: String]) -> String? {
     var failure: String?
     switch step.kind {
-    case .run:
-      let job = RepeatingCommand(step.command, values, label: "run", pause: .milliseconds(500))
-      let task = CommandTask(job, action: order.number, retries: step.retries) {
-        $0.observer.notifications.append(.finished(order.number, failure: $1))
-      }
-      return tasks.append(task)
     case .signal:
       let isSent = (role as? ServerNode)?.signal(step.signal, to: step.process, on: self) ?? false
       failure = isSent ? nil : "\(step.process.map { "no process \($0)" } ?? "no server") is running"
@@ -144,8 +155,8 @@ extension MachineHost {
         note("an action writes \(name)")
         do { try disk?.create(name, expand(text, values)) } catch { failure = "\(error)" }
       }
-    case .stop, .start, .retire, .wait: preconditionFailure("the simulation must handle these steps itself")
+    default: preconditionFailure("the caller must handle the other steps itself")
     }
-    observer.notifications.append(.finished(order.number, failure: failure))
+    return failure
   }
 }

@@ -5,7 +5,9 @@ import FaultlineWorld
 
 /// One step of an operator action, as configured in a scenario. Each kind uses only some of the properties.
 struct OperatorStep: Hashable, Sendable {
-  enum Kind: String, CaseIterable, Sendable { case run, signal, stop, start, retire, files, wait }
+  enum Kind: String, CaseIterable, Sendable { case run, signal, stop, start, retire, files, wait, http, wipe }
+  /// The node on which a control loop performs a step.
+  enum Target: String, CaseIterable, Sendable { case node, leader, manager }
 
   enum Signal: String, CaseIterable, Sendable {
     case hangUp = "HUP"
@@ -34,10 +36,15 @@ struct OperatorStep: Hashable, Sendable {
   var time = Nanoseconds.seconds(10)
   var variant: Int?
   var files: [String: String] = [:]
+  // A control loop's steps are parsed before the selectors and variants are known.
+  var target = Target.node
+  var variantName: String?
+  var request = HTTPRequest()
 
   fileprivate var actionKind: ActionStep.Kind {
     switch kind {
-    case .run, .signal, .files: .order(self, endsServer: kind == .signal && signal.requestsTermination)
+    case .run, .signal, .files, .http, .wipe:
+      .order(self, endsServer: kind == .signal && signal.requestsTermination)
     case .stop: .stop(ServerStop(signal: signal.number, within: time))
     case .start: .start(variant: variant)
     case .retire: .retire
@@ -52,7 +59,7 @@ extension OperatorStep: AdministratorCommand {
     case .run: "run “\(command.line.count > 60 ? command.line.prefix(59) + "…" : command.line[...])”"
     case .signal: "send SIG\(signal.rawValue)"
     case .files: "write \(files.keys.sorted().joined(separator: ", "))"
-    case .stop, .start, .retire, .wait: kind.rawValue
+    case .stop, .start, .retire, .wait, .http, .wipe: kind.rawValue
     }
   }
 
@@ -62,6 +69,38 @@ extension OperatorStep: AdministratorCommand {
 // MARK: - Keys
 
 extension OperatorStep {
+  /// The place in a scenario where steps are written, which determines their kinds and keys.
+  struct Scope: Sendable {
+    let kinds: [Kind]
+    let placeholders: Placeholders
+    let variant: Key<OperatorStep>
+    let nodes: @Sendable (Kind) -> Key<OperatorStep>
+
+    /// Returns the scope of a fault. `isAlone` is false for the entries of a `steps` list, whose `nodes` are optional.
+    static func fault(_ context: FaultContext, isAlone: Bool) -> Scope {
+      Scope(
+        kinds: [.run, .signal, .stop, .start, .retire, .files, .wait],
+        placeholders: Placeholders(nodes: context.hosts.nodes, extraNames: ["node", "node.ip"]),
+        variant: variantKey(context)
+      ) { kind in
+        let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(
+          context, unless: kind == .run)
+        let nodes = Key<OperatorStep>(
+          "nodes", \.hosts, selector,
+          kind == .run ? "The nodes or clients that run the command." : "The nodes that the action applies to.")
+        return isAlone ? nodes.required : nodes
+      }
+    }
+
+    static func healing(_ nodes: [String]) -> Scope {
+      Scope(
+        kinds: Kind.allCases.filter { $0 != .retire },
+        placeholders: Placeholders(nodes: nodes, extraNames: ["node", "node.ip", "node.id", "leader"]),
+        variant: Key("variant", \.variantName, .text, "The variant that the node switches to.")
+      ) { _ in Key("nodes", \.target, .word, "Where the step runs: on the `node`, the `leader` or the `manager`.") }
+    }
+  }
+
   fileprivate static func stopKeys() -> [Key<Self>] {
     [
       Key("signal", \.signal, .word, "The signal used to stop the server, without the `SIG` prefix."),
@@ -78,14 +117,9 @@ extension OperatorStep {
     .otherwise("unchanged")
   }
 
-  /// Returns the scenario keys that configure an action of the given kind. `isAlone` is false if the action is an
-  /// entry in a `steps` list, in which case its `nodes` key is optional.
-  fileprivate static func section(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Section<Self> {
-    let placeholders = Placeholders(nodes: context.hosts.nodes, extraNames: ["node", "node.ip"])
-    let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(context, unless: kind == .run)
-    let nodes = Key<Self>(
-      "nodes", \.hosts, selector,
-      kind == .run ? "The nodes or clients that run the command." : "The nodes that the action applies to.")
+  /// Returns the scenario keys that configure an action of the given kind.
+  fileprivate static func section(_ kind: Kind, _ scope: Scope) -> Section<Self> {
+    let placeholders = scope.placeholders
     let (explanation, keys): (String, [Key<Self>]) =
       switch kind {
       case .run:
@@ -110,8 +144,10 @@ extension OperatorStep {
       case .stop:
         ("Stops servers gracefully and restarts them when the fault ends. Their machines stay up.", stopKeys())
       case .start:
-        ("Starts `absent` or retired nodes. The action ends when they are ready.", [variantKey(context)])
-      case .retire, .wait: ("Shuts nodes down permanently. Clients and later faults no longer target them.", [])
+        ("Starts `absent` or retired nodes. The action ends when they are ready.", [scope.variant])
+      case .wipe: ("Erases the disk of a stopped server.", [])
+      case .retire, .wait, .http:
+        ("Shuts nodes down permanently. Clients and later faults no longer target them.", [])
       case .files:
         (
           "Creates or replaces files in the nodes' `/data` directory and syncs them to disk.",
@@ -121,19 +157,25 @@ extension OperatorStep {
           ]
         )
       }
-    return Section(explanation, Self(kind: kind)) { [isAlone ? nodes.required : nodes] + keys }
+    return Section(explanation, Self(kind: kind)) { [scope.nodes(kind)] + keys }
   }
 
   /// Returns the scenario file format for one step of an action. A step is written as a map, which can be shortened
   /// to a node selector if the step has no other required key.
-  fileprivate static func format(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Format<Self> {
+  fileprivate static func format(_ kind: Kind, _ scope: Scope) -> Format<Self> {
+    guard kind != .http else {
+      let request = scope.placeholders.request
+      return Format(
+        read: { field throws(ScenarioError) in Self(kind: .http, request: try request.read(field)) },
+        write: { request.write($0.request) }, schema: request.schema)
+    }
     guard kind != .wait else {
       let duration = Format<Nanoseconds>.positiveDuration
       return Format(
         read: { field throws(ScenarioError) in Self(kind: .wait, time: try duration.read(field)) },
         write: { duration.write($0.time) }, schema: duration.schema)
     }
-    let section = section(kind, context, isAlone: isAlone)
+    let section = section(kind, scope)
     guard !section.keys.dropFirst().contains(where: \.isRequired) else { return section.format }
     return Format(
       read: { field throws(ScenarioError) in
@@ -149,10 +191,10 @@ extension OperatorStep {
   }
 
   /// Returns the format of a step list, such as `[stop, {run: {command: restore}}, start]`.
-  fileprivate static func list(_ context: FaultContext) -> Format<[Self]> {
-    let formats = Kind.allCases.map { (name: $0.rawValue, format: format($0, context, isAlone: false)) }
+  static func list(_ scope: Scope) -> Format<[Self]> {
+    let formats = scope.kinds.map { (name: $0.rawValue, format: format($0, scope)) }
     let names = formats.map(\.name)
-    let words = ["stop", "start", "retire"]
+    let words = ["stop", "start", "retire", "wipe"].filter(names.contains)
     let maps = formats.map { ScenarioSchema.map("A step.", required: [$0.name], [($0.name, $0.format.schema)]) }
     return Format(
       read: { field throws(ScenarioError) in
@@ -236,8 +278,8 @@ private struct SingleStep<Name: StepName>: ServerAction {
   var lasts: Bool { Name.kind == .stop }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    let section = OperatorStep.section(Name.kind, context, isAlone: true)
-    let format = OperatorStep.format(Name.kind, context, isAlone: true)
+    let section = OperatorStep.section(Name.kind, .fault(context, isAlone: true))
+    let format = OperatorStep.format(Name.kind, .fault(context, isAlone: true))
     return [Key(key, \.step, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
   }
 
@@ -285,7 +327,7 @@ private struct Steps: ServerAction {
     settings("Runs a sequence of actions on one node at a time. Each action waits for the previous one.") {
       Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
       Key(
-        "do", \.list, OperatorStep.list(context),
+        "do", \.list, OperatorStep.list(.fault(context, isAlone: false)),
         "The steps to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
           + "A step without `nodes` applies to the current node."
       ).required

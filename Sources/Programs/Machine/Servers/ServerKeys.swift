@@ -22,6 +22,14 @@ extension ServerSettings {
         .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
       Key("absent", \.absent, .nodes(nodes), "The nodes that stay out of the cluster until an action starts them.")
         .written { !$0.absent.isEmpty }.otherwise("none")
+      let membership = MembershipSettings.keys(nodes)
+      Key("membership", \.membership, membership.format, membership.explanation).listing(membership).otherwise(
+        "none"
+      )
+      .page("how-to/heal-real-servers.md")
+      let healing = ServerHealingSettings.keys(nodes)
+      Key("healing", \.healing, healing.format, healing.explanation).listing(healing).otherwise("none")
+        .page("how-to/heal-real-servers.md")
       Key("directory", \.directory, .directory, "The directory mounted at `/scenario` on all machines.").otherwise(
         "the directory of the scenario")
       Key(
@@ -83,6 +91,9 @@ extension ServerSettings.Program {
         "aliases", \.aliases, .list("names", Format<String>.hostname.read),
         "Additional hostnames that resolve to the node.")
       Key("address", \.address, .address, "The node's IPv4 address.")
+      Key(
+        "control_port", \.controlPort, .integer(1...65_535),
+        "The port on localhost through which the node's programs can start, stop and wipe other nodes.")
       clientKey(nodes)
     }
   }

@@ -21,6 +21,7 @@ final class ServerNode: HostRole {
 
   private let settings: ServerSettings.Program
   private var phase = Phase.new
+  private var delayedUntil = Instant.zero
   /// The running processes. During setup, this is only the setup command. Afterward, it is the server followed by
   /// any additional processes, which have names.
   private var processes: [(name: String?, process: any HostedProcess)] = []
@@ -86,6 +87,7 @@ final class ServerNode: HostRole {
   ///
   /// - Parameter hasClients: whether a workload checks the service too.
   func unrecoveredReason(on host: MachineHost, hasClients: Bool) -> String? {
+    guard host.orderedStop == nil else { return "its server was stopped" }
     guard phase == .running else { return notReadyReason(on: host) }
     let stack = host.network.stack
     if let port = settings.readiness?.port, stack.listener(on: port) == nil {
@@ -113,7 +115,8 @@ final class ServerNode: HostRole {
 
   func advance(on host: MachineHost) throws {
     deadline = .never
-    if let stop = host.faults.stop { begin(stop, on: host) }
+    if phase == .new, let delay = host.startDelay.take() { delayedUntil = host.clock + delay }
+    if let stop = host.faults.stop ?? host.orderedStop { begin(stop, on: host) }
     if phase == .new, host.hasFinished { phase = .finished }
     if phase == .new, host.clock < earliestStart(on: host) { return deadline = earliestStart(on: host) }
     if phase == .new { try host.isSetUp ? startServer(on: host) : setUp(host) }
@@ -172,6 +175,17 @@ final class ServerNode: HostRole {
     }
     let mayExit = settings.onExit == .restart || settings.onExit == .retry && end != .exited(0)
     let subject = name.map { "ran the process \($0), which " } ?? ""
+    if phase == .running, name == nil, end.limit == nil, let membership = host.lifecycle.membership,
+      membership.covers(host.index),
+      membership.known[host.index] == nil || !(mayExit || hasCrashed || host.hasDiskError)
+    {
+      // Many servers exit when they are removed. The machine stays up, so that a manager can use it again.
+      membership.observeExit(of: host.index, host.failure(after: end, of: process))
+      host.orderedStop = ServerStop(
+        signal: OperatorStep.Signal.terminate.number, within: Self.terminationGracePeriod)
+      host.wake()
+      return host.note("the server \(end)")
+    }
     try host.exit(
       after: end, of: process, isAllowed: phase == .running && (mayExit || hasCrashed), isWorkDone: hasWorked,
       subject: phase == .settingUp ? "could not be set up: the command " : subject)
@@ -196,6 +210,7 @@ final class ServerNode: HostRole {
   // MARK: Starting
 
   private func earliestStart(on host: MachineHost) -> Instant {
+    guard delayedUntil == .zero else { return delayedUntil }
     guard !host.hasEverBeenSetUp, let first = host.firstStart else { return host.clock }
     return first + Nanoseconds(Int64(host.seed % UInt64(settings.startSpread.count + 1)))
   }

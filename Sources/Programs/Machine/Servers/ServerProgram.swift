@@ -62,6 +62,7 @@ extension ServerSettings {
     var highlight: TextPattern?
     var metrics: Metrics?
     var exportsTraces = false
+    var controlPort: UInt16?
     var client = Client()
     private(set) var isClient = false
 
@@ -106,9 +107,10 @@ extension ServerSettings {
 
     /// Creates the tasks that collect a host's metrics and traces. Metrics are not scraped from a client, even
     /// though it inherits the settings of its servers.
-    func listeners(isClient: Bool) -> [any HostTask] {
+    func listeners(hasServer: Bool) -> [any HostTask] {
       var tasks: [any HostTask] = []
-      if let metrics, !isClient { tasks.append(Scraper(metrics)) }
+      if let metrics, hasServer { tasks.append(Scraper(metrics)) }
+      if let controlPort, hasServer { tasks.append(ControlEndpoint(port: controlPort)) }
       if exportsTraces { tasks.append(TraceReceiver()) }
       return tasks
     }
@@ -180,7 +182,7 @@ struct ClientSetup: Sendable {
   ///
   /// - Parameter choice: an index into the candidate nodes, taken modulo their count.
   func server(choice: UInt64, on host: MachineHost) -> String {
-    let serving = choosesServers ? servers.filter(host.lifecycle.serving.contains) : []
+    let serving = choosesServers ? servers.filter(host.lifecycle.servesClients) : []
     let candidates = serving.isEmpty ? servers : serving
     return host.cluster.names[candidates[Int(choice % UInt64(candidates.count))]]
   }

@@ -144,7 +144,7 @@ extension ServerSettings {
     } catch {
       return "\(error)"
     }
-    if let node = nodes.indices.first(where: { program(of: $0).commands().isEmpty }) {
+    if let node = nodes.indices.first(where: { hasServer($0) && program(of: $0).commands().isEmpty }) {
       return "the image of \(nodes[node]) has no command; expected `command` in the scenario"
     }
     return missingProgram

@@ -1,3 +1,4 @@
+import FaultlineGroups
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
@@ -22,6 +23,8 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   var initialization: ServerCommand?
   var readyWithin = Nanoseconds.seconds(120)
   var absent: [NodeID] = []
+  var membership: MembershipSettings?
+  var healing: ServerHealingSettings?
   var directory = ""
   var mounts: [String] = []
   var allowedVolumes: [String] = []
@@ -58,7 +61,7 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
       return ClientSetup(program: program.clientProgram, servers: named ?? fallback)
     }
     let ofRoles = Hosts.roles(of: nodes).map(members(of:)).filter { program(of: $0[0]).client != program.client }
-    let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, Array(nodes.indices))] : []
+    let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, candidates)] : []
     return ofCluster + ofRoles.map { setup(program(of: $0[0]), $0) }
   }
 }
@@ -174,12 +177,13 @@ extension ServerSettings: ProcessSettings {
         at: cluster.value.location, "cluster has no key 'server'; add one, such as {command: redis-server}")
     }
     if let node = nodes.indices.first(where: {
-      program(of: $0).command == nil && program(of: $0).container.source == nil
+      hasServer($0) && program(of: $0).command == nil && program(of: $0).container.source == nil
     }) {
       throw (cluster.inner(Self.section) ?? cluster).error(
         "there is no `command` for \(nodes[node]); it is required")
     }
     try checkContainers(cluster)
+    if let section = cluster.inner(Self.section) { try checkHealing(section) }
     guard let (plan, field) = workload else { return }
     _ = try field.inner("clients")?.integer(in: 1...UInt64(Self.maxHosts))
     guard plan.clients >= clients.count else {
@@ -242,12 +246,13 @@ extension ServerSettings: ProcessSettings {
       return MachineHost(index, of: cluster, kind, limits: limits, reachesOthers: true)
     }
     let lifecycle = ClusterLifecycle(self, hosts: hosts, template: template)
+    lifecycle.healing = healingRun(in: scenario)
     for host in hosts { host.lifecycle = lifecycle }
     for host in hosts { host.secrets = secrets }
     let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
     // An operation's server is assigned before it is known which client sends it and which nodes are present by
     // then.
-    let namesServers = absent.isEmpty && !retires && clients.count == 1
+    let namesServers = absent.isEmpty && !retires && membership == nil && clients.count == 1
     let requests = scenario.workload.flatMap {
       $0.isGenerated ? arrivals(of: $0, namingServers: namesServers) : nil
     }
@@ -255,6 +260,7 @@ extension ServerSettings: ProcessSettings {
     let passesContext = nodes.indices.contains { program(of: $0).exportsTraces }
     var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
       [clients] index, variant in
+      if index < nodes.count, !hasServer(index) { return IdleRole(program(of: index)) }
       guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
       // Clients start when the cluster is ready.
       guard let workload = scenario.delayed(by: (hosts[index].firstStart ?? .zero) - .zero).workload else {
@@ -276,6 +282,7 @@ extension ServerSettings: ProcessSettings {
 
   /// The members are the initially present servers that clients use, and their peers that run the same command.
   package func group(nodes count: Int) -> GroupPlan {
+    guard membership == nil else { return reportedGroup }
     let commands = clients.flatMap(\.servers).map { program(of: $0).command }
     let servers = nodes.indices.filter { commands.contains(program(of: $0).command) }.map { NodeID(UInt32($0)) }
     var group = GroupPlan(members: servers.filter { !absent.contains($0) })
@@ -305,5 +312,9 @@ extension ServerSettings: ProcessSettings {
     return arrivals
   }
 
-  package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker { MachineChecker() }
+  package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
+    var checker = MachineChecker()
+    if membership != nil { checker.groupRecorder = GroupRecorder(scenario, healing: healing?.healer) }
+    return checker
+  }
 }

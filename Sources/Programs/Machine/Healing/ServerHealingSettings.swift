@@ -1,0 +1,185 @@
+import FaultlineControlLoop
+import FaultlineHealing
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
+
+/// Maps the sensors and steps of a `ClusterHealer` to the interfaces of real servers.
+struct ServerHealingSettings: Hashable, Sendable {
+  /// The source of a sensor's values. Exactly one of the first four properties is set.
+  struct Source: Hashable, Sendable {
+    var metric: MetricSelector?
+    var mean: MetricSelector?
+    var increase: MetricSelector?
+    var check: [OperatorStep]?
+    var cause: String?
+  }
+
+  /// The sensors that the loop computes from the membership and from other sensors.
+  private static let derived: [FaultlineControlLoop.Metric] = [
+    .silence, .lag, .slowness, .isolation, .restarts, .missingVoters, .quorumLoss,
+  ]
+  private static let stepNames = [
+    "transfer_leadership", "add_learner", "promote", "remove", "restart", "rebuild", "renew_identity",
+  ]
+
+  var healer = ClusterHealingSettings()
+  var scoring = ServiceScoring()
+  var node = ""
+  var metricsRequest: HTTPRequest?
+  var incarnation: MetricSelector?
+  var sensors: [String: Source] = [:]
+  var steps: [String: [OperatorStep]] = [:]
+  var customSteps: [String: [OperatorStep]] = [:]
+
+  /// The metrics that the sensors and the incarnation need.
+  var selectors: [MetricSelector] {
+    let ofSensors = sensors.sorted { $0.key < $1.key }.flatMap { _, source in
+      [source.metric, source.increase, source.mean?.sum, source.mean?.count]
+    }
+    return (ofSensors + [incarnation]).compactMap(\.self)
+  }
+
+  /// The remediations whose steps are all mapped.
+  var mappedRemedies: RemedySet {
+    let composite: [Remedy: [String]] = [
+      .addVoter: ["add_learner", "promote"], .replace: ["add_learner", "promote", "remove"],
+    ]
+    return healer.loop.system.remedies.reduce(into: []) { mapped, remedy in
+      let names = composite[remedy] ?? [remedy.word]
+      if names.allSatisfy({ steps(named: $0) != nil }) { mapped.insert(RemedySet(remedy)) }
+    }
+  }
+
+  func steps(named name: String) -> [OperatorStep]? { steps[name] ?? customSteps[name] }
+
+  // MARK: Declarations
+
+  private mutating func declare(sensors: [String: Source]) {
+    self.sensors = sensors
+    for (number, (name, source)) in zip(ManagedSystem.scenarioIdentifiers, sensors.sorted { $0.key < $1.key }) {
+      guard let word = source.cause else { continue }
+      let known = healer.loop.system.faults.first { $0.word == word }
+      let cause = known ?? Cause(number, StaticText(keeping: word))
+      if known == nil { healer.loop.system.playbook.append(.init(cause, [])) }
+      healer.loop.system.sensors.append(
+        Sensor(.init(number), name, unit: source.check == nil ? "" : "s", above: 0, cause))
+    }
+  }
+
+  private mutating func declare(remediations: [String: [OperatorStep]]) {
+    customSteps = remediations
+    // The loop cannot know what the steps do, so it assumes that they take the node out of service.
+    healer.loop.system.remedies += zip(ManagedSystem.scenarioIdentifiers, remediations.keys.sorted()).map {
+      Remedy($0, StaticText(keeping: $1), .disruptive)
+    }
+  }
+
+  // MARK: Keys
+
+  static func keys(_ nodes: [String]) -> Section<Self> {
+    let list = OperatorStep.list(.healing(nodes))
+    let source = Source.keys(list)
+    let steps = list.byName { name, _, field throws(ScenarioError) in
+      guard !stepNames.contains(name) else { return }
+      throw field.keyError(
+        "unknown step; expected \(alternatives(stepNames))" + suggestion(for: name, among: stepNames))
+    }
+    let customSteps = list.byName { name, _, field throws(ScenarioError) in
+      guard (stepNames + ManagedSystem.cluster.remedies.map(\.word)).contains(name) else { return }
+      throw field.keyError("this name is built in; expected a new name")
+    }
+    let node = Format.text.checked { _, field throws(ScenarioError) in _ = try field.word(of: nodes) }
+    return Section("A control loop that heals the cluster. It requires `membership`.", Self()) {
+      Key(
+        "node", \.node, node,
+        "The node that runs the loop. It has no server unless it is a member or has its own `command`."
+      ).required
+      Key(
+        "metrics", \.metricsRequest, Placeholders(nodes: nodes, extraNames: ["node"]).request,
+        "The request for a member's Prometheus metrics, such as `GET http://${node}:2379/metrics`.")
+      Key("incarnation", \.incarnation, MetricSelector.format, "A metric that changes when a server restarts.")
+      Key(
+        "sensors", source.format.byName(checkSensor), "The source of each sensor, by name.",
+        get: { $0.sensors }, set: { $0.declare(sensors: $1) }
+      ).listing(source).otherwise("none")
+      Key(
+        "steps", \.steps, steps, "The operator steps that carry out \(alternatives(stepNames.map { "`\($0)`" }))."
+      ).otherwise("none")
+      Key(
+        "custom_remediations", customSteps, "The operator steps of additional remediations, by name.",
+        get: { $0.customSteps }, set: { $0.declare(remediations: $1) }
+      ).otherwise("none")
+      Key(
+        "remove_first", \.healer.removesFirst, .flag,
+        "Whether to remove a dead voter before its replacement is added, for servers that reject the other order.")
+      ClusterHealingSettings.keys.map { $0.within(\Self.healer) }
+      ServiceScoring.keys.map { $0.within(\Self.scoring) }
+    } check: { settings, fields throws(ScenarioError) in
+      if !settings.selectors.isEmpty { _ = try fields.required("metrics") }
+    }
+  }
+
+  @Sendable private static func checkSensor(_ name: String, _ source: Source, _ field: Field) throws(ScenarioError)
+  {
+    let measured = ManagedSystem.cluster.sensors.filter { !derived.contains($0.metric) }.map(\.name)
+    let expected = "expected \(alternatives(measured)), or a new name with a `cause`"
+    if measured.contains(name) {
+      if let cause = field.inner("cause") { throw cause.keyError("this sensor is built in; remove the cause") }
+    } else if ManagedSystem.cluster.sensors.contains(where: { $0.name == name }) {
+      throw field.keyError("the loop computes this sensor itself; \(expected)")
+    } else if source.cause == nil {
+      throw field.keyError("unknown sensor; \(expected)" + suggestion(for: name, among: measured))
+    }
+  }
+}
+
+extension ServerHealingSettings.Source {
+  fileprivate static func keys(_ steps: Format<[OperatorStep]>) -> Section<Self> {
+    Section("The source of a sensor's values.", Self()) {
+      Key("metric", \.metric, MetricSelector.format, "A gauge. The value is the sum of the matching series.")
+      Key(
+        "mean", \.mean, MetricSelector.format,
+        "A histogram or summary. The value is the mean of its latest observations.")
+      Key("increase", \.increase, MetricSelector.format, "A counter. The value is its increase in the last minute.")
+      Key("check", \.check, steps, "A health check, as steps. The value is the time for which it has been failing.")
+      Key(
+        "cause", \.cause, .text.checked(checkName), "For a new sensor, the built-in or new cause that it indicates."
+      )
+    } check: { _, fields throws(ScenarioError) in
+      _ = try fields.exactlyOne(of: ["metric", "mean", "increase", "check"])
+    }
+  }
+}
+
+@Sendable private func checkName(_ name: String, _ field: Field) throws(ScenarioError) {
+  let isPlain = name.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "_") }
+  guard !isPlain || name.first?.isLetter != true else { return }
+  throw field.error("found the name \(quoted(name)); expected lowercase letters, digits and underscores")
+}
+
+extension Format {
+  /// Returns the format of a map from the names of declarations to values of this format.
+  fileprivate func byName(_ check: @escaping @Sendable (String, Value, Field) throws(ScenarioError) -> Void)
+    -> Format<[String: Value]>
+  {
+    Format<[String: Value]>(
+      read: { field throws(ScenarioError) in
+        let limit = ManagedSystem.scenarioIdentifiers.count
+        guard let entries = field.entries, entries.count <= limit else {
+          throw field.mismatch(expected: "a map with at most \(limit) names")
+        }
+        var values: [String: Value] = [:]
+        for (name, inner) in entries {
+          let value = try read(inner)
+          try check(name, value, inner)
+          try checkName(name, inner)
+          values[name] = value
+        }
+        return values
+      },
+      write: { CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { ($0.key, write($0.value)) }) },
+      schema: ["type": "object", "additionalProperties": schema])
+  }
+}

@@ -1,0 +1,33 @@
+faultline: 1
+name: etcd-replace-a-member
+description: The leader of an etcd cluster is lost for good, and the control loop replaces it with a spare.
+extends: cluster.yaml
+cluster.nodes: [n1, n2, n3, n4, n5, manager]
+cluster.server.healing:
+  node: manager
+  thresholds: {silence: 6s}
+  # etcd does not accept a new member while a voter is down.
+  remove_first: true
+  metrics: GET http://${node}:2379/metrics
+  incarnation: process_start_time_seconds
+  sensors:
+    sync_time: {mean: etcd_disk_wal_fsync_duration_seconds}
+  steps:
+    transfer_leadership:
+      - http: POST http://${leader}:2379/v3/maintenance/transfer-leadership {"targetID":"${node.id}"}
+    add_learner:
+      - &add
+        http: POST http://${leader}:2379/v3/cluster/member/add {"peerURLs":["http://${node}:2380"],"isLearner":true}
+      - stop
+      - wipe
+      - start: {variant: joining}
+    promote:
+      - http: POST http://${leader}:2379/v3/cluster/member/promote {"ID":"${node.id}"}
+    remove:
+      - &remove
+        http: POST http://${leader}:2379/v3/cluster/member/remove {"ID":"${node.id}"}
+    restart: [stop: {within: 2s}, start]
+    # A member without its data must join under a new ID. The loop then promotes it.
+    rebuild: [*remove, stop, wipe, *add, start: {variant: joining}]
+faults:
+  - {at: 2s, retire: leader}
