@@ -42,12 +42,15 @@ struct CoordinatorRepair: Sendable {
     let responsive = raft.members.indices.filter { responds($0, raft, at: now, hasRoute) }.map { raft.members[$0] }
     let isHealthy = responsive == raft.members && !responsive.contains(where: damaged.contains)
     // Skipping the cycles of a healthy group keeps the cost for a mesh near zero.
-    if exchange(&wasHealthy, with: isHealthy), isHealthy, healer.loop.incidents.isEmpty { return }
+    let followsHealthyCycle = exchange(&wasHealthy, with: isHealthy)
+    if followsHealthyCycle, isHealthy, healer.loop.incidents.isEmpty { return }
 
     let spares = raft.decides ? spares { !raft.members.contains($0) && !unfit.contains($0) && hasRoute($0) } : []
     let view = raft.view(nodes: healer.settings.value.loop.nodes, spares: spares) { node, role in
       var member = ClusterView.Member(node, role, isReachable: role == .spare || responsive.contains(node))
       if raft.leader == nil { member.isAlive = node == raft.id || hasRoute(node) }
+      // The skipped cycles must not count as silence.
+      if followsHealthyCycle { member.isAlive = true }
       return member
     }
     // The policies `guarded` and `none` make no random choices.
