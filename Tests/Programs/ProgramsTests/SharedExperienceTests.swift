@@ -145,7 +145,7 @@ struct SharedExperienceTests {
     _ = other.learn(Self.reports[4])
     _ = other.learn(Self.reports[6])
     one.sharedExperience.merge(other.sharedExperience)
-    let experience = one.sharedExperience.experience
+    let experience = one.sharedExperience.experience(of: .mesh)
     #expect(experience[.runaway, .restart] == Experience.Record(tries: 3, successes: 2, milliseconds: 3_000))
     #expect(experience[.linkLoss, .reroute] == Experience.Record(tries: 1, successes: 1, milliseconds: 0))
     #expect(experience[.runaway, .throttle] == Experience.Record())
@@ -159,9 +159,10 @@ struct SharedExperienceTests {
     _ = one.learn(.threshold(.loss, ppmOfDefault: 950_000))
     _ = one.learn(.threshold(.cpu, ppmOfDefault: -7))
     one.sharedExperience.merge(other.sharedExperience)
-    #expect(one.sharedExperience.experience.thresholds[.loss] == 990_000, "the other's clock is an hour ahead")
-    #expect(one.sharedExperience.experience.thresholds[.cpu] == 900_000)
-    #expect(one.sharedExperience.experience.thresholds[.memory] == 1_000_000)
+    #expect(
+      one.sharedExperience.experience(of: .mesh).thresholds[.loss] == 990_000, "the other's clock is an hour ahead")
+    #expect(one.sharedExperience.experience(of: .mesh).thresholds[.cpu] == 900_000)
+    #expect(one.sharedExperience.experience(of: .mesh).thresholds[.memory] == 1_000_000)
   }
 
   @Test("Reports that concern only the local control loop are not shared")
