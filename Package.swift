@@ -324,6 +324,8 @@ func optimizeOnlyStarter(in targets: [Target]) {
   var optimized = Set(starter.flatMap(dependencyNames))
   // `run` parses each scenario only once, unlike sweeps and hunts.
   optimized.remove(module("ScenarioLanguage"))
+  // The control loop runs about once per virtual second.
+  optimized.subtract(["ControlLoop", "Policies", "Healing", "CRDT"].map(module))
   for target in targets where target.swiftSettings != nil && !optimized.contains(target.name) {
     target.swiftSettings = settings + [.unsafeFlags(["-Onone"])]
   }
