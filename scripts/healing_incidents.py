@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""Prints the incident table of results/healing-raft.md.
+
+Each scenario's sweep has three points: no loop, a naive loop, and the default loop. Exits with 1 unless, on every
+seed, the default loop passes and the naive loop violates an expectation about the service or its redundancy.
+"""
+
+import argparse
+import contextlib
+import pathlib
+import sqlite3
+import statistics
+import subprocess
+import sys
+import tempfile
+
+INCIDENTS = pathlib.Path(__file__).resolve().parents[1] / "scenarios/healing/incidents"
+LOOPS = ("none", "naive", "default")
+# The heading, measure, statistic, divisor and unit of each column.
+COLUMNS = (
+    ("Availability", "availability", "mean", 1, "%"),
+    ("Outage with a majority", "majority_unavailability", "mean", 1e9, "s"),
+    ("Without redundancy", "time_without_redundancy", "mean", 1e9, "s"),
+    ("Median latency", "client_latency", "p50", 1e6, "ms"),
+)
+# A naive policy that crashes violates `safety`, which must not count as a reproduced mistake.
+ALWAYS_REQUIRED = {"safety", "linearizable"}
+
+
+@contextlib.contextmanager
+def sweep(program, scenario, seeds):
+    """Runs the scenario's sweep, and yields its database."""
+    with tempfile.TemporaryDirectory() as out:
+        command = [program, "sweep", scenario, "--seeds", f"1..{seeds}", "--out", out, "--no-report"]
+        done = subprocess.run(command, capture_output=True, text=True)
+        results = pathlib.Path(out, "results.sqlite")
+        if done.returncode not in (0, 1, 2) or not results.exists():
+            sys.exit(f"the sweep of {scenario} failed (exit code {done.returncode}):\n{done.stdout}{done.stderr}")
+        with contextlib.closing(sqlite3.connect(results)) as database:
+            yield database
+
+
+def problems(database, seeds):
+    runs = database.execute("SELECT id, point, seed, verdict, sentence FROM runs ORDER BY point, seed").fetchall()
+    if len(runs) != len(LOOPS) * seeds:
+        yield f"found {len(runs)} runs; expected {len(LOOPS) * seeds}"
+        return
+    for run, point, seed, verdict, sentence in runs:
+        query = "SELECT name FROM expectations WHERE run = ? AND verdict = 'violated'"
+        violated = {name for (name,) in database.execute(query, [run])}
+        if violated & ALWAYS_REQUIRED or LOOPS[point] == "default" and verdict != "pass":
+            yield f"seed {seed}, loop '{LOOPS[point]}': {sentence}"
+        elif LOOPS[point] == "naive" and not violated:
+            yield f"seed {seed}: the naive loop violates no expectation"
+
+
+def cells(database, point):
+    query = "SELECT sum(verdict = 'pass'), count(*) FROM runs WHERE point = ?"
+    yield "{}/{}".format(*database.execute(query, [point]).fetchone())
+    for _, measure, statistic, divisor, unit in COLUMNS:
+        query = f"SELECT {statistic} FROM measures JOIN runs ON id = run WHERE point = ? AND name = ?"
+        values = [value for (value,) in database.execute(query, [point, measure]) if value is not None]
+        yield f"{statistics.mean(values) / divisor:.1f} {unit}" if values else "–"
+
+
+def print_row(*cells):
+    print("| " + " | ".join(cells) + " |", flush=True)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", help="the Faultline executable")
+    parser.add_argument("scenarios", nargs="*", type=pathlib.Path, default=sorted(INCIDENTS.glob("*.yaml")))
+    parser.add_argument("--seeds", type=int, default=20, help="the number of seeds (default: 20)")
+    arguments = parser.parse_args()
+    print_row("Scenario", "Loop", "Passed", *(column[0] for column in COLUMNS))
+    print("|---|---|" + "---:|" * (len(COLUMNS) + 1))
+    found = [] if arguments.scenarios else [f"found no scenarios in {INCIDENTS}"]
+    for scenario in arguments.scenarios:
+        with sweep(arguments.program, scenario, arguments.seeds) as database:
+            for point, loop in enumerate(LOOPS):
+                print_row("" if point else f"`{scenario.stem}`", loop, *cells(database, point))
+            found += [f"{scenario.stem}: {problem}" for problem in problems(database, arguments.seeds)]
+    sys.exit("\n".join(found) or 0)
+
+
+if __name__ == "__main__":
+    main()
