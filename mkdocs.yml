@@ -68,6 +68,7 @@ nav:
           - docs/how-to/dashboards.md
           - docs/how-to/alerts.md
       - Included programs:
+          - docs/how-to/heal-a-cluster.md
           - docs/how-to/policies.md
           - docs/how-to/replication.md
           - docs/how-to/live.md
@@ -137,6 +138,7 @@ nav:
       - results/build.md
       - results/live.md
       - results/mesh.md
+      - results/healing-raft.md
       - results/alerts.md
       - results/identity.md
       - results/certificates.md

@@ -1,10 +1,10 @@
-"""A Gymnasium environment in which an agent is the control loop of every node of a simulated mesh.
+"""Gymnasium environments in which an agent is the control loop of a simulated mesh or Raft cluster.
 
     env = gymnasium.make("faultline_gym:Faultline/Mesh-v0", scenario="scenarios/mesh/suite/recurring.yaml")
     observation, info = env.reset(seed=1)
     observation, reward, terminated, truncated, info = env.step(ACTIONS.index("failover"))
 
-docs/how-to/policies.md describes the observations and the remediation actions.
+docs/how-to/policies.md describes Faultline/Mesh-v0, and docs/how-to/heal-a-cluster.md Faultline/Cluster-v0.
 """
 
 import contextlib
@@ -89,19 +89,81 @@ def response(line, action):
     return {"actions": [{"remedy": name}]}
 
 
+# For each sensor of a cluster, the value at which its feature is 0.5.
+_SENSOR_SCALES = {
+    "silence": 15,
+    "lag": 15,
+    "slowness": 2,
+    "isolation": 1,
+    "sync_time": 0.1,
+    "write_errors": 1,
+    "data_loss": 1,
+    "restarts": 3,
+    "foreign_cpu": 0.8,
+    "identity_age": 0.75,
+    "revoked": 1,
+    "missing_voters": 1,
+}
+CLUSTER_FEATURES = (*_SENSOR_SCALES, "has_symptom", "is_leader", "healthy_voters", "has_spare", "is_remediating")
+CLUSTER_ACTIONS = (
+    "nothing",
+    "transfer_leadership",
+    "restart",
+    "rebuild",
+    "replace",
+    "remove",
+    "add_voter",
+    "renew_identity",
+)
+
+
+def suspect(line):
+    """Returns the member that a step is about: one with symptoms, else a silent or lagging one, else the leader."""
+    cluster = line["observation"]
+
+    def urgency(name):
+        member = cluster["members"][name]
+        sensors = member["sensors"]
+        return bool(member["symptoms"]), sensors["silence"], sensors["lag"], name == cluster["leader"]
+
+    return max((name for name, member in cluster["members"].items() if member["role"] != "spare"), key=urgency)
+
+
+def cluster_features(line):
+    """Returns the CLUSTER_FEATURES of a `loop` request, each from 0 to 1. The sensors are those of the suspect."""
+    cluster, name = line["observation"], suspect(line)
+    sensors = cluster["members"][name]["sensors"]
+    healthy = [each["role"] for each in cluster["members"].values() if each["reachable"] and not each["symptoms"]]
+    values = {sensor: sensors[sensor] / (sensors[sensor] + scale) for sensor, scale in _SENSOR_SCALES.items()}
+    values |= {
+        "has_symptom": bool(cluster["members"][name]["symptoms"]),
+        "is_leader": name == cluster["leader"],
+        "healthy_voters": min(healthy.count("voter") / cluster["size"], 1),
+        "has_spare": "spare" in healthy or "learner" in healthy,
+        "is_remediating": bool(cluster["active"]),
+    }
+    return numpy.array([values[feature] for feature in CLUSTER_FEATURES], dtype=numpy.float32)
+
+
+def cluster_response(line, action):
+    """Returns the response to a `loop` request that applies an index into CLUSTER_ACTIONS to the suspect."""
+    name = CLUSTER_ACTIONS[action]
+    return {"actions": [] if name == "nothing" else [{"remedy": name, "subject": suspect(line)}]}
+
+
 class FaultlineError(RuntimeError):
     """Faultline rejected the scenario, or a run ended early."""
 
 
-class MeshEnv(gymnasium.Env):
-    """An episode is one run of a scenario, and a step is one cycle of one node.
+class HealingEnv(gymnasium.Env):
+    """An episode is one run of a scenario, and a step is one cycle of one control loop.
 
-    The reward is minus the number of requests that failed in the whole mesh since the last step. `info` is the
+    The reward is minus the number of requests that failed in the whole system since the last step. `info` is the
     node's request, with `node` and `time`. The last step is `truncated`, and its `info` has the run's
     `utility` in percent.
 
     Args:
-        scenario: the path of a mesh scenario with `healing`.
+        scenario: the path of a scenario with `healing`.
         settings: overrides of scenario keys, such as {"duration": "60s"}.
         program: the Faultline executable; by default $FAULTLINE, ./faultline, or `faultline` in PATH.
     """
@@ -109,8 +171,8 @@ class MeshEnv(gymnasium.Env):
     metadata = {"render_modes": []}
 
     def __init__(self, scenario, settings=None, program=None):
-        self.observation_space = gymnasium.spaces.Box(0, 1, (len(FEATURES),), numpy.float32)
-        self.action_space = gymnasium.spaces.Discrete(len(ACTIONS))
+        self.observation_space = gymnasium.spaces.Box(0, 1, (len(self.feature_names),), numpy.float32)
+        self.action_space = gymnasium.spaces.Discrete(len(self.action_names))
         program = program or os.environ.get("FAULTLINE") or shutil.which("./faultline") or "faultline"
         if not shutil.which(program):
             raise FaultlineError(f"the executable '{program}' was not found; set FAULTLINE to its path")
@@ -125,28 +187,39 @@ class MeshEnv(gymnasium.Env):
         """Starts a run with `seed`, or with the next seed derived from the last explicit one."""
         super().reset(seed=seed)
         self.close()
-        self._run = _Run(self._command, int(self.np_random.integers(2**32)) if seed is None else seed)
+        seed = int(self.np_random.integers(2**32)) if seed is None else seed
+        self._run = _Run(self._command, self.policy_key, seed)
         self._line = self._run.receive()
         if self._line is None:
             self._finish()
             raise FaultlineError("the run ended before any node had a cycle; expected a longer `duration`")
-        return features(self._line), self._line
+        return self.features(self._line), self._line
 
     def step(self, action):
         if self._run is None:
             raise gymnasium.error.ResetNeeded("no episode is running; call reset() first")
-        if not (isinstance(action, int) and 0 <= action < len(ACTIONS) or self.action_space.contains(action)):
-            raise ValueError(f"found the action {action!r}; expected a number from 0 to {len(ACTIONS) - 1}")
+        if not (
+            isinstance(action, int) and 0 <= action < len(self.action_names) or self.action_space.contains(action)
+        ):
+            raise ValueError(
+                f"found the action {action!r}; expected a number from 0 to {len(self.action_names) - 1}"
+            )
         last = self._line
-        self._run.send(response(last, action))
+        self._run.send(self.response(last, action))
         self._line = self._run.receive()
         if self._line is not None:
             reward = last["failed_requests"] - self._line["failed_requests"]
-            return features(self._line), float(reward), False, False, self._line
+            return self.features(self._line), float(reward), False, False, self._line
         summary = self._finish()
         failed = summary["operations"]["fail"] + summary["operations"]["info"]
         utility = summary["measures"].get("utility", {}).get("mean")
-        return features(last), float(min(last["failed_requests"] - failed, 0)), False, True, {"utility": utility}
+        return (
+            self.features(last),
+            float(min(last["failed_requests"] - failed, 0)),
+            False,
+            True,
+            {"utility": utility},
+        )
 
     def close(self):
         if self._run is not None:
@@ -160,6 +233,26 @@ class MeshEnv(gymnasium.Env):
             self.close()
 
 
+class MeshEnv(HealingEnv):
+    """The agent is the control loop of every node of a mesh."""
+
+    policy_key = "cluster.mesh.healing.policy"
+    feature_names = FEATURES
+    action_names = ACTIONS
+    features = staticmethod(features)
+    response = staticmethod(response)
+
+
+class ClusterEnv(HealingEnv):
+    """The agent is the control loop of the current leader of a `raft-kv` cluster. The safeguards still apply."""
+
+    policy_key = "cluster.raft.healing.policy"
+    feature_names = CLUSTER_FEATURES
+    action_names = CLUSTER_ACTIONS
+    features = staticmethod(cluster_features)
+    response = staticmethod(cluster_response)
+
+
 # The policy process passes its stdin and stdout descriptors to the environment, so that no process has to relay
 # messages.
 _PASS_DESCRIPTORS = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); socket.send_fds(s, [b'.'], [0, 1])"
@@ -168,7 +261,7 @@ _PASS_DESCRIPTORS = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.co
 class _Run:
     """A Faultline process, and the two pipes of its policy protocol."""
 
-    def __init__(self, command, seed):
+    def __init__(self, command, policy_key, seed):
         self._lines = self._responses = None
         self._errors = tempfile.TemporaryFile()
         with (
@@ -178,7 +271,7 @@ class _Run:
             listener.bind(os.path.join(directory, "policy"))
             listener.listen()
             arguments = json.dumps([sys.executable, "-I", "-S", "-c", _PASS_DESCRIPTORS, listener.getsockname()])
-            policy = f"cluster.mesh.healing.policy={{command: {arguments}, replaces: loop, feedback: true, timeout: 24h}}"
+            policy = f"{policy_key}={{command: {arguments}, replaces: loop, feedback: true, timeout: 24h}}"
             self._process = subprocess.Popen(
                 [*command, "--seed", str(seed), "--set", policy],
                 stdin=subprocess.DEVNULL,
@@ -224,3 +317,4 @@ class _Run:
 
 
 gymnasium.register("Faultline/Mesh-v0", entry_point=MeshEnv)
+gymnasium.register("Faultline/Cluster-v0", entry_point=ClusterEnv)

@@ -85,8 +85,9 @@ extension Tree {
       }
       try elements[index].replace(rest, with: value)
       content = .list(elements)
-    case .text:
-      guard isNull else {
+    case .text(let text, _):
+      // A section that is switched `on` has its default settings, like an empty map.
+      guard isNull || text == "on" else {
         throw ScenarioError(
           at: step.location, "\(quoted(step.key)) cannot be set: found \(found); expected a map")
       }

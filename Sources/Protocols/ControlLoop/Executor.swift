@@ -181,6 +181,10 @@ public struct Executor: Hashable, Sendable {
     _ effects: inout Outbox<LoopEffect>
   ) -> ActionResult {
     let action = actions.remove(at: index)
+    // Requests that a safeguard refused must not use up the rate limit, and so delay a safe remediation.
+    if outcome == .refused, settings.system.checksRemedies, let start = starts.lastIndex(of: action.began) {
+      starts.remove(at: start)
+    }
     let old = breakers.firstIndex { $0.remedy == action.remedy }
     var breaker = old.map { breakers.remove(at: $0) } ?? Breaker(action.remedy)
     breaker.ended(outcome, at: now, settings)

@@ -8,7 +8,7 @@ package struct PolicyCommand: Hashable, Sendable {
   package var replaces: [Policy.Phase] = [.plan]
   /// The wall-clock timeout for each response from the policy program.
   package var timeout = Nanoseconds.seconds(10)
-  /// Whether each request includes the mesh-wide count of failed client requests, which no single node knows.
+  /// Whether each request includes the total count of failed client requests, which no single node knows.
   package var hasFeedback = false
 
   package static let keys = Section(
@@ -23,7 +23,7 @@ package struct PolicyCommand: Hashable, Sendable {
       "The wall-clock timeout for each response from the policy program.")
     Key(
       "feedback", \.hasFeedback, .flag,
-      "Whether the policy receives the mesh-wide count of failed client requests. Intended for training only, "
+      "Whether the policy receives the total count of failed client requests. Intended for training only, "
         + "because no single node knows this count."
     )
   }

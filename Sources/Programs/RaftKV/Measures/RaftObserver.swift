@@ -39,7 +39,10 @@ package struct RaftObserver: Checker {
     checker.observe(input, effects: effects, program: program, process: process, at: now)
     observedAt = now
     let serverStatus = program.serverStatus
-    guard process < checker.servers else { return }
+    guard process < checker.servers else {
+      if groupObserver != nil { program.externalPolicy?.countFailedRequests(in: effects) }
+      return
+    }
     groupObserver?.value.observe(input, program, process: process, at: now, &checker)
     if elections.meter.awaitsContact, case .message(.raft(let message, _), _) = input,
       message.term == serverStatus.term
