@@ -52,6 +52,9 @@ extension ServerSettings: PolicySettings {
     }
     guard let field = section.inner("healing") else { return }
     guard membership != nil else { throw field.keyError("the loop cannot find the members; add `membership`") }
+    if policyCommand?.hasFeedback == true, let feedback = field.inner("policy")?.inner("feedback") {
+      throw feedback.mismatch(expected: "false, because only simulated programs give feedback")
+    }
     try checkVariants(in: field)
   }
 
