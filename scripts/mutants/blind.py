@@ -4,6 +4,7 @@
 `combine DIRECTORY` applies all mutants to one copy of the package, so that one build is enough. The environment
 variable DEFECT then selects a mutant.
 `measure PROGRAM` prints how many runs each approach needs to find each mutant.
+With --healing, both steps use the mutants of the control loop, and `measure` hunts in scenarios/healing.
 """
 
 import argparse
@@ -23,7 +24,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 MUTANTS = ROOT / "Tests/Mutants"
 # For each mutant, [detections, seeds] per handwritten scenario, as measured by `faultline-lab mutants --seeds 300`.
 DETECTIONS = json.loads((ROOT / "scripts/mutants/detections.json").read_text())
-PATCHES = sorted(MUTANTS.glob("D*.patch"))
+HEALING_HUNTS = sorted(ROOT.glob("scenarios/healing/hunt-*.yaml"))
+MINIMUM_HEALING_FINDS = 8
 WRITTEN = [ROOT / f"scenarios/hunt/{name}.yaml" for name in ("clocks", "datagrams", "disks", "members", "partial")]
 # Matches the signature and body of a function, initializer or computed property of a top-level type, in
 # swift-format's layout.
@@ -77,26 +79,26 @@ def combined(text, variants):
     return result
 
 
-def combine(directory):
+def combine(directory, module):
     directory.mkdir(parents=True, exist_ok=True)
     subprocess.run(["cp", "-a", "Package.swift", "Sources", "Tests", "faultline", directory], cwd=ROOT, check=True)
     variants = collections.defaultdict(dict)
-    for patch in PATCHES:
+    for patch in patches:
         for path, text in patched_files(patch).items():
             variants[path][patch.stem] = text
     for path, texts in variants.items():
         (directory / path).write_text(
-            "import FaultlineRaft\n" * ("/Raft/" not in path) + combined((ROOT / path).read_text(), texts)
+            f"import Faultline{module}\n" * (f"Protocols/{module}/" not in path) + combined((ROOT / path).read_text(), texts)
         )
-    (directory / "Sources/Protocols/Raft/PlantedDefect.swift").write_text(SELECTOR)
+    (directory / f"Sources/Protocols/{module}/PlantedDefect.swift").write_text(SELECTOR)
 
 
-def hunt(defect, seed, runs):
+def hunt(defect, seed, runs, scenario=MUTANTS / "hunt.yaml"):
     """Returns the number of runs until the first violation or trap, or infinity."""
     with tempfile.TemporaryDirectory() as directory:
         options = f"--seed {seed} --runs {runs} --jobs 1 --fail-fast --no-report --out {directory}".split()
         done = subprocess.run(
-            [arguments.path, "hunt", MUTANTS / "hunt.yaml", *options],
+            [arguments.path, "hunt", scenario, *options],
             env={**os.environ, "DEFECT": defect},
             capture_output=True,
         )
@@ -123,12 +125,13 @@ def cpu_seconds(work):
     return sum(os.times()[2:4]) - before
 
 
+def text(runs):
+    return f"{runs:g}" if runs < math.inf else "not found"
+
+
 def measure(defects):
     def median(defect):
         return statistics.median(hunt(defect, seed + 1, arguments.runs) for seed in range(arguments.hunts))
-
-    def text(runs):
-        return f"{runs:g}" if runs < math.inf else "not found"
 
     written = [
         arguments.path,
@@ -153,15 +156,32 @@ def measure(defects):
             print(f"| {defect} | {text(runs)} | {text(written_runs(defect))} |{remark}", flush=True)
 
 
+def measure_healing(defects):
+    def hunts(defect):
+        return [hunt(defect, 1, arguments.runs, scenario) for scenario in HEALING_HUNTS]
+
+    print("| defect |", *(f"{scenario.stem} |" for scenario in HEALING_HUNTS))
+    found = set()
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
+        for defect, counts in zip(["", *defects], pool.map(hunts, ["", *defects])):
+            print(f"| {defect or 'none'} |", *(f"{text(runs)} |" for runs in counts), flush=True)
+            if min(counts) < math.inf:
+                found.add(defect)
+    assert "" not in found, "a hunt failed without a defect"
+    assert len(found) >= min(MINIMUM_HEALING_FINDS, len(defects)), f"only {len(found)} defects were found"
+
+
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("step", choices=["combine", "measure"])
 parser.add_argument("path", type=pathlib.Path)
-parser.add_argument("defects", nargs="*", default=[patch.stem for patch in PATCHES])
+parser.add_argument("defects", nargs="*")
+parser.add_argument("--healing", action="store_true", help="use the mutants of the control loop")
 parser.add_argument("--runs", type=int, default=300, help="maximum number of runs per hunt")
 parser.add_argument("--hunts", type=int, default=5, help="number of hunts per mutant; the median is reported")
 parser.add_argument("--jobs", type=int, default=os.cpu_count())
 arguments = parser.parse_intermixed_args()
+patches = sorted(MUTANTS.glob("healing/*.patch" if arguments.healing else "D*.patch"))
 if arguments.step == "combine":
-    combine(arguments.path)
+    combine(arguments.path, "Healing" if arguments.healing else "Raft")
 else:
-    measure(arguments.defects)
+    (measure_healing if arguments.healing else measure)(arguments.defects or [patch.stem for patch in patches])

@@ -13,6 +13,7 @@ enum Repository {
 
   static let paths: [String] = [
     "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "field", "identity",
+    "healing",
   ]
   .flatMap {
     directory in

@@ -22,13 +22,16 @@ enum Package {
   /// The IDs of mutants that are detected by tests rather than by scenarios.
   static let tested = patches(in: "\(directory)/tested")
 
+  /// The IDs of mutants of the cluster healer, which hunts must find.
+  static let healing = patches(in: "\(directory)/healing")
+
   private static func patches(in directory: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
       .filter { $0.hasSuffix(".patch") }.map { String($0.dropLast(".patch".count)) }.sorted()
   }
 
   static func read(_ id: String) throws -> Mutant {
-    let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? (tested.contains(id) ? "/tested" : "")
+    let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? (tested.contains(id) ? "/tested" : healing.contains(id) ? "/healing" : "")
     return try #require(try MutantDirectory.read("\(directory)\(kind)", only: [id]).first)
   }
 }
@@ -37,7 +40,7 @@ enum Package {
 struct OwnMutantTests {
   @Test(
     "Every patch is complete and applies to the current sources", .slow,
-    arguments: Package.ids + Package.others.map(\.1) + Package.tested)
+    arguments: Package.ids + Package.others.map(\.1) + Package.tested + Package.healing)
   func applies(id: String) throws {
     let mutant = try Package.read(id)
     #expect(mutant.id == id && mutant.sentence.hasSuffix("."))
