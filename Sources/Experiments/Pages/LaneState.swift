@@ -17,6 +17,9 @@ struct LaneState {
   var appearance: (kind: String, label: String) {
     let condition = values["condition"] ?? "down"
     guard condition != "down" else {
+      // The host of a real spare is off until it is needed.
+      if values["started"] == nil, values["member"] == "spare" { return ("spare", "spare") }
+      if values["started"] == nil, values["member"] == "never" { return ("spare", "not started") }
       return values["member"] == "removed" && !isMesh ? ("down removed", "down · removed") : ("down", "down")
     }
     var parts: [(kind: String?, label: String)] = []

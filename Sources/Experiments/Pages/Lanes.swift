@@ -48,8 +48,7 @@ struct Lanes {
       case "disk": all[process].disk.change(to: value.isEmpty ? nil : ("disk", ""), at: at, until: end)
       default:
         states[process].values[name] = value.isEmpty ? nil : value
-        // A process has no lane until it starts.
-        guard states[process].values["condition"] != nil else { continue }
+        if name == "condition", value != "down" { states[process].values["started"] = "yes" }
         all[process].role.change(to: states[process].appearance, at: at, until: end)
       }
     }
@@ -76,7 +75,8 @@ struct Lanes {
     let names = LaneState.tracedNames.union(["clock", "disk"])
     let traced = record.trace.map { Array($0.changes(of: names)) } ?? []
     guard let group = record.summary.group else { return traced }
-    return (group.laneChanges(of: record.processes) + traced).sorted { $0.at < $1.at }
+    let nodes = record.processes.prefix(record.trace?.nodes ?? .max)
+    return (group.laneChanges(of: Array(nodes)) + traced).sorted { $0.at < $1.at }
   }
 }
 
