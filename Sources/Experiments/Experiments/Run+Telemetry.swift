@@ -53,6 +53,7 @@ extension RunResult {
         addDetectionTimes(healing.injections.compactMap { each in each.diagnosed.map { (each.from + $0, $0) } })
       } else if let study, scenario.group.loop != nil {
         addDetectionTimes(study.detections)
+        if scenario.cluster.program.kind.usesRealProcesses { addRoles() }
       }
     }
     guard plan.spans, plan.settings.sampler != .alwaysOff else { return }
@@ -109,6 +110,24 @@ extension RunResult {
         for index in first..<min(last + 1, times.count) { values[index] = 1 }
       }
       recording.metrics.series.append(.init(.faultActive, labels: [name], values: values))
+    }
+  }
+
+  /// Adds the voter and leader gauges, which real servers do not report themselves.
+  private mutating func addRoles() {
+    guard let group else { return }
+    let times = recording.metrics.times.map(\.nanoseconds)
+    let voters = times.map { time in group.memberships.last { $0.atNS <= time }?.voters ?? [] }
+    let leaders = times.map { time in group.leaders.last { $0.atNS <= time }?.node }
+    for up in recording.metrics.series where up.metric == .processUp {
+      guard let process = up.process, process < scenario.cluster.nodes.count else { continue }
+      let name = scenario.cluster.nodes[process]
+      let isVoter = zip(up.values, voters).map { $1.contains(name) ? $0 : 0 }
+      let isLeader = zip(up.values, leaders).map { $1 == name ? $0 : 0 }
+      recording.metrics.series.append(.init(.raftIsVoter, process: process, values: isVoter))
+      // The leader is known only if the scenario says how to find it.
+      guard scenario.cluster.program.settings.findsLeader else { continue }
+      recording.metrics.series.append(.init(.raftIsLeader, process: process, values: isLeader))
     }
   }
 
