@@ -8,10 +8,12 @@ cluster:
   program: server
   server:
     absent: [n4, n5]
+    # With its strict check, etcd does not accept a learner while a voter is down.
     command: >-
       etcd --name ${name} --data-dir etcd --initial-cluster ${peers|%name=http://%name:2380} --pre-vote
       --listen-peer-urls http://${ip}:2380 --initial-advertise-peer-urls http://${name}:2380
       --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://${name}:2379
+      --strict-reconfig-check=false
     ready: {line: ready to serve client requests, port: 2379}
     leader: {from: became leader, until: became follower}
     client: {builtin: etcd}

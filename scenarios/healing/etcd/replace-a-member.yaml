@@ -6,8 +6,6 @@ cluster.nodes: [n1, n2, n3, n4, n5, manager]
 cluster.server.healing:
   node: manager
   thresholds: {silence: 6s}
-  # etcd does not accept a new member while a voter is down.
-  remove_first: true
   metrics: GET http://${node}:2379/metrics
   incarnation: process_start_time_seconds
   sensors:
