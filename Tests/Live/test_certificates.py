@@ -7,7 +7,6 @@ import http.server
 import json
 import os
 import random
-import re
 import threading
 
 import certificate_cases
@@ -23,6 +22,32 @@ from pki import API, NOW, PAST, URI, Party, ask, family, openssl, points, questi
 
 cases = functools.cache(certificate_cases.cases)
 
+# For each group, the number of cases and the number on which Faultline and OpenSSL 3.0 agree.
+COUNTS = {"path": (130, 119), "spiffe": (37, 7), "crl": (80, 75), "ocsp": (61, 57), "pkits": (224, 214)}
+# The cases that only Faultline accepts or rejects. results/certificates.md gives the reasons.
+ACCEPTED = ["path/*-last-second", "path/issuer-as-anchor", "path/dead-end-first", "crl/a-minute-early"]
+REJECTED = [
+    "spiffe/invalid *",
+    "path/root-no-basic-constraints",
+    "path/secp256k1",
+    "path/sha224",
+    "path/ambiguous *",
+    "crl/listed-by-second-of-two",
+    "crl/hold-in-delta-of-later-base",
+    "crl/delta-missing",
+    "crl/delta-outdated",
+    "ocsp/unchecked-delegate",
+    "ocsp/no-next-update-old",
+    "ocsp/unknown-critical",
+    "ocsp/nonce-missing",
+    "pkits/ValidIDPwithindirectCRL*",
+    "pkits/ValidcRLIssuer*",
+    "pkits/ValidBasicSelfIssuedCRLSigningKeyTest6",
+    "pkits/ValidBasicSelfIssuedNewWithOldTest4",
+    "pkits/ValidSeparateCertificateandCRLKeysTest19",
+    "pkits/ValidNameChainingUIDsTest6",
+]
+
 
 def outcomes(*questions):
     return [answer.get("rule") or answer.get("error", "ok") for answer in ask(questions)]
@@ -30,11 +55,7 @@ def outcomes(*questions):
 
 @pytest.mark.parametrize("group", certificate_cases.GROUPS)
 def test_results_match_openssl_except_for_documented_differences(group, tmp_path):
-    page = (ROOT / "results/certificates.md").read_text()
-    rows = re.findall(r"^\| (`.*?) \| (accepts|rejects) \|", page, re.MULTILINE)
-    listed = [
-        (pattern, word == "accepts") for names, word in rows for pattern in re.findall(f"`({group}/.*?)`", names)
-    ]
+    listed = [(pattern, pattern in ACCEPTED) for pattern in ACCEPTED + REJECTED if pattern.startswith(f"{group}/")]
     wrong, used, different = [], set(), 0
     for case, found in zip(cases(group), outcomes(*(case.question for case in cases(group)))):
         if case.expected not in (None, found) or found == "ok" and case.name.startswith("pkits/Invalid"):
@@ -52,7 +73,7 @@ def test_results_match_openssl_except_for_documented_differences(group, tmp_path
     # Later OpenSSL versions are stricter in some of the listed cases.
     if openssl("version")[1].startswith("OpenSSL 3.0."):
         assert used == {pattern for pattern, _ in listed}
-        assert f"| {group} | {len(cases(group))} | {len(cases(group)) - different} |" in page
+        assert (len(cases(group)), len(cases(group)) - different) == COUNTS[group]
 
 
 def test_soft_fail_reports_unknown_status_and_rejects_revoked_certificates():
