@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 
-def issue(cluster, name, file, days=1):
+def issue(cluster, name, file, days=1, other_names=()):
     """Writes a key, and a certificate from the cluster's authority. Returns its serial number."""
     authority = x509.load_pem_x509_certificate((cluster.directory / "ca.pem").read_bytes())
     key, now, pem = (
@@ -37,7 +37,7 @@ def issue(cluster, name, file, days=1):
             now - datetime.timedelta(days=9),
             now + datetime.timedelta(days=days),
         )
-        .add_extension(x509.SubjectAlternativeName([x509.DNSName(name)]), False)
+        .add_extension(x509.SubjectAlternativeName([x509.DNSName(name), *other_names]), False)
         .add_extension(
             x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(
                 authority.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value

@@ -21,6 +21,12 @@ package func prepareProcess() {
   }
 }
 
+/// Keeps child processes from inheriting NIO's sockets, which would stay open after this process closes them.
+func closeDescriptorsOnExec() throws {
+  let descriptors = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap { Int32($0) }
+  for descriptor in descriptors where descriptor > STDERR_FILENO { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+}
+
 /// Blocks the current thread until the asynchronous `work` completes.
 func blocking<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) throws -> Value {
   try MultiThreadedEventLoopGroup.singleton.any().makeFutureWithTask(work).wait()

@@ -1,4 +1,5 @@
 import FaultlineNode
+import FaultlinePolicies
 import FaultlineRaftKVProgram
 import FaultlineRecordings
 import Foundation
@@ -37,6 +38,10 @@ package final class InputRecorder: StepRecorder, @unchecked Sendable {
 
   package func add(_ input: Input<RaftKV>, _ context: StepContext, _ effects: Effects<RaftKV>) {
     if file != nil { encoder.add(input, context, effects) }
+  }
+
+  package func add(_ response: ExternalPolicy.Response) {
+    if file != nil { encoder.add(response) }
   }
 
   package func flush() {

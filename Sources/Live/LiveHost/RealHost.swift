@@ -17,6 +17,9 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     case reply(RequestID, P.Response)
     /// The program's status changed, for example its Raft role or term.
     case status(Status)
+    /// The program asks for the restart of a process, which may be its own.
+    case restart(Endpoint)
+    case identity(IdentityRequest)
     /// The program exited. The host produces no further output after this.
     case exit(String)
   }
@@ -46,6 +49,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   private let recorder: (any StepRecorder<P>)?
   private let telemetry: LiveTelemetry?
   private let choices: Choices
+  private let afterStep: (P) -> Void
   private let takeWork: (inout P) -> BackgroundWork<P>?
 
   // The following properties are confined to the host's thread.
@@ -68,9 +72,11 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   ///   - disk: the data directory, or nil for a program without storage.
   ///   - takeWork: returns the background work requested by the program's last `work` effect. At most one work item
   ///     may run at a time.
+  ///   - afterStep: called on the host's thread after each step.
   package init(
     _ program: P, seed: UInt64, disk: DataDirectory<P.Record>? = nil, recorder: (any StepRecorder<P>)? = nil,
-    telemetry: LiveTelemetry? = nil, takeWork: @escaping (inout P) -> BackgroundWork<P>? = { _ in nil }
+    telemetry: LiveTelemetry? = nil, takeWork: @escaping (inout P) -> BackgroundWork<P>? = { _ in nil },
+    afterStep: @escaping (P) -> Void = { _ in }
   ) {
     self.program = program
     self.disk = disk
@@ -78,6 +84,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     self.telemetry = telemetry
     choices = Choices(seed: seed)
     self.takeWork = takeWork
+    self.afterStep = afterStep
   }
 
   /// Starts the step thread and passes the recovered disk state to the program.
@@ -203,6 +210,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     program.step(input, context: &context, effects: &effects)
     draws = context.draws
     recorder?.add(input, context, effects)
+    afterStep(program)
     if exchange(&status, with: program.status) != program.status { outputs.append(.status(program.status)) }
     if !effects.telemetry.isEmpty { telemetry?.take(effects.telemetry, incoming) }
     effects.telemetry.removeAll(keepingCapacity: true)
@@ -224,9 +232,13 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     case .exit(let reason):
       hasExited = true
       outputs.append(.exit(diskFailure ?? "\(reason)"))
-    case .identity: break
+    case .identity(let request, _): outputs.append(.identity(request))
     case .work(let id, _): begin(id)
-    case .retain, .readResources, .restart, .begin, .output:
+    case .restart(let process): outputs.append(.restart(process))
+    // There is no reading. In a container or on a shared host, the load of the CPUs does not tell whether this
+    // process is starved, and it would make all nodes on that host look unhealthy.
+    case .readResources: break
+    case .retain, .begin, .output:
       preconditionFailure("only simulated hosts support this effect")
     }
   }

@@ -1,9 +1,25 @@
+import FaultlineControlLoop
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaftHosting
 import FaultlineRaftKVProgram
 
+/// The first byte of a recorded policy response. It differs from that of every input.
+private enum ResponseTag: UInt8 { case line = 0x80, failure }
+
 extension WireWriter {
+  mutating func write(_ response: ExternalPolicy.Response) {
+    switch response {
+    case .success(let line):
+      write(ResponseTag.line.rawValue)
+      write(Array(line.utf8))
+    case .failure(let error):
+      write(ResponseTag.failure.rawValue)
+      write(Array(error.description.utf8))
+    }
+  }
+
   mutating func write(_ input: Input<RaftKV>) {
     func tag(_ kind: UInt8, _ number: some BinaryInteger) {
       write(kind)
@@ -34,6 +50,8 @@ extension WireWriter {
       tag(11, 0)
       write(nodes)
     case .workDone(let work): tag(12, work.rawValue)
+    // A live node knows nothing else about identities.
+    case .admin(let status as IdentityStatus): tag(13, status.age.bitPattern)
     case .admin, .resources: preconditionFailure("unsupported input for raft-kv")
     }
   }
@@ -59,6 +77,18 @@ extension WireWriter {
 }
 
 extension WireReader {
+  /// Reads the policy responses that precede an input, if any.
+  mutating func policyResponses() throws(WireError) -> [ExternalPolicy.Response] {
+    var responses: [ExternalPolicy.Response] = []
+    var ahead = self
+    while let tag = ResponseTag(rawValue: try ahead.byte()) {
+      let text = String(decoding: try ahead.string(), as: UTF8.self)
+      responses.append(tag == .line ? .success(text) : .failure(PolicyError(text)))
+      self = ahead
+    }
+    return responses
+  }
+
   mutating func input() throws(WireError) -> Input<RaftKV> {
     let start = position
     let kind = try byte()
@@ -82,6 +112,10 @@ extension WireReader {
     case 10: return .admin(AdminCommand.abandon)
     case 11: return .admin(AdminCommand.transferLeadership(to: try nodes()))
     case 12: return .workDone(WorkID(number))
+    case 13 where (0...1).contains(Double(bitPattern: number)):
+      var status = IdentityStatus()
+      status.age = Double(bitPattern: number)
+      return .admin(status)
     default: throw WireError(position: start, expected: "a recorded input")
     }
   }

@@ -1,6 +1,8 @@
 import FaultlineCompression
+import FaultlineHealing
 import FaultlineLanguage
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import Foundation
@@ -20,6 +22,8 @@ package struct InputRecording: Sendable {
     package let seed: UInt64
     /// The `raft` section of the node's configuration as YAML, or nil if the process is a client.
     let raft: String?
+    /// The layout that the node's control loop maintains; nil if it has no loop.
+    let layout: ClusterLayout?
 
     package init(version: String, cluster: String, nodes: [String], process: Int, seed: UInt64, _ program: RaftKV) {
       self.version = version
@@ -28,10 +32,13 @@ package struct InputRecording: Sendable {
       self.process = process
       self.seed = seed
       raft = program.section.map(RaftSettings.keys(nodes).format.write)
+      layout = program.section?.healing.map(ClusterLayout.init)
     }
   }
 
   package struct Step: Sendable {
+    /// What an external policy responded during the step. A replay must not depend on that program, or run it.
+    let policyResponses: [ExternalPolicy.Response]
     let input: Input<RaftKV>
     let monotonic: Instant
     let wall: Instant
@@ -48,6 +55,9 @@ package struct InputRecording: Sendable {
     package init(_ header: Header) { self.header = header }
 
     package var digest: UInt64 { effects.words.low }
+
+    /// Adds a response that belongs to the next step.
+    package mutating func add(_ response: ExternalPolicy.Response) { steps.write(response) }
 
     package mutating func add(_ input: Input<RaftKV>, _ context: StepContext, _ done: Effects<RaftKV>) {
       effects.fold(done)
@@ -117,7 +127,10 @@ package struct InputRecording: Sendable {
     var reader = WireReader(bytes)
     func instant() throws(WireError) -> Instant { Instant(nanoseconds: Int64(try reader.word64() & (1 << 62 - 1))) }
     while reader.remaining > 0 {
-      steps.append(try Step(input: reader.input(), monotonic: instant(), wall: instant(), digest: reader.word64()))
+      steps.append(
+        try Step(
+          policyResponses: reader.policyResponses(), input: reader.input(), monotonic: instant(), wall: instant(),
+          digest: reader.word64()))
     }
   }
 }

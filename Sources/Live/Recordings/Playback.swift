@@ -1,8 +1,10 @@
 import FaultlineLanguage
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
+import FaultlineSystem
 import FaultlineWorld
 
 /// A record of when the processes of a live run were killed, paused and resumed. Times are relative to `origin`.
@@ -93,6 +95,7 @@ package struct Playback {
     var states = recordings.map {
       (choices: Choices(seed: $0.header.seed), draws: DrawCounters(), effects: Digest())
     }
+    var policies = [ExternalPolicy?](repeating: nil, count: recordings.count)
     for (time, event) in events where time <= .zero + plan.duration {
       cluster.advance(to: time)
       switch event {
@@ -103,7 +106,12 @@ package struct Playback {
       case .step(let index, let number):
         let header = recordings[index].header
         let step = recordings[index].steps[number]
-        if number == 0 { cluster.load(try program(header, plan), into: header.process) }
+        if number == 0 {
+          let program = try program(header, plan)
+          policies[index] = program.externalPolicy
+          cluster.load(program, into: header.process)
+        }
+        policies[index]?.recordedResponses = step.policyResponses[...]
         var context = StepContext(
           monotonic: step.monotonic, wall: step.wall, telemetry: plan.telemetry != .off,
           choices: states[index].choices,
@@ -132,8 +140,18 @@ package struct Playback {
     guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: location.file) else {
       return plan.programs[header.process]
     }
-    let section = try RaftSettings.keys(header.nodes).read(
-      Field(name: "raft", keyLocation: location, value: tree.renamingKeys(at: ["cluster", "raft"])))
+    var section = try TrustBoundary.enclose { () throws(ScenarioError) in
+      // The command of a policy is parsed, but never run.
+      TrustBoundary.current.trust(source: location.file)
+      return try RaftSettings.keys(header.nodes).read(
+        Field(name: "raft", keyLocation: location, value: tree.renamingKeys(at: ["cluster", "raft"])))
+    }
+    if let healing = section.healing {
+      guard let prepared = header.layout?.prepare(healing, nodes: header.nodes) else {
+        throw ScenarioError(at: location, "the header is corrupt; expected the size and zones of the cluster")
+      }
+      section.healing = prepared
+    }
     return RaftKV(server: NodeID(UInt32(header.process)), of: header.nodes.count, section)
   }
 }

@@ -1,4 +1,7 @@
+import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
@@ -10,12 +13,13 @@ package typealias BackgroundWork<P: Program> =
 
 /// Support for running the program on a live host.
 extension RaftKV {
-  /// Creates a server from the settings of a `raft` section.
+  /// Creates a server from the settings of a `raft` section, whose `healing` must be `prepared`.
   package init(server id: NodeID, of servers: Int, _ section: RaftSettings) {
     var settings = RaftKVSettings(
       servers: servers, rules: section.rules, sessions: section.sessions, wireVersion: section.wireVersion,
       snapshots: section.snapshots, voters: section.voters)
     settings.initialCandidate = section.begin.leader
+    settings.healing = section.healing.map(Boxed.init)
     self.init(server: id, settings: settings)
   }
 
@@ -26,8 +30,12 @@ extension RaftKV {
       rules: settings.rules, sessions: settings.sessions, snapshots: settings.snapshots, wireVersion: wireVersion)
     section.voters = settings.voters
     section.begin.leader = settings.initialCandidate
+    section.healing = settings.healing?.value
     return section
   }
+
+  /// The external program that acts as this server's healing policy; nil if there is none.
+  package var externalPolicy: ExternalPolicy? { section?.healing?.loop.policy.base as? ExternalPolicy }
 
   /// Hands the host the task of building a snapshot, so that it can run in the background. The last step must have
   /// requested the task with a `work` effect. If the host does not call this method, the server builds an identical

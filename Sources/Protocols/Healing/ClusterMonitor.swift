@@ -13,6 +13,7 @@ struct ClusterMonitor: Sendable {
     var logIndex: UInt64?
     var incarnation: UInt64?
     var restarts: [Instant] = []
+    var wasVoterAt: Instant?
   }
 
   private var histories: [NodeID: History] = [:]
@@ -22,6 +23,9 @@ struct ClusterMonitor: Sendable {
 
   /// Returns when the node was last seen to have restarted; nil if that was not recently.
   func lastRestart(of node: NodeID) -> Instant? { histories[node]?.restarts.last }
+
+  /// Returns when the node was last seen as a voter, or the earliest instant if it never was.
+  func lastTimeAsVoter(of node: NodeID) -> Instant { histories[node]?.wasVoterAt ?? Instant(nanoseconds: .min) }
 
   /// Adds the derived sensors and the symptoms to the view of a new cycle.
   mutating func complete(_ view: inout ClusterView, _ settings: ClusterHealingSettings, at now: Instant) {
@@ -49,6 +53,7 @@ struct ClusterMonitor: Sendable {
   ) {
     var history = histories[member.node] ?? History(role: member.role)
     let hasNewRole = exchange(&history.role, with: member.role) != member.role
+    if member.role == .voter { history.wasVoterAt = now }
     history.silence = member.isAlive || hasNewRole ? .zero : history.silence + elapsed
     member[.silence] = history.silence.seconds
 

@@ -132,14 +132,15 @@ struct Safeguards {
   }
 
   /// Returns the node that should become a voter. Prefers a learner, which may be left over from the plan of a
-  /// failed leader, then the emptiest zone, then a node that has not failed recently.
+  /// failed leader, then the emptiest zone, then a node that has not recently failed or been removed by an operator.
   func spare(replacing leaving: NodeID?) -> NodeID? {
     let staying = view.voters.filter { $0.node != leaving }
     func neighbors(_ member: Member) -> Int {
       settings.applies(.zones) && member.zone != nil ? staying.count { $0.zone == member.zone } : 0
     }
     func rank(_ member: Member) -> (Int, Int, Instant) {
-      (member.role == .learner ? 0 : 1, neighbors(member), history.lastFailure(of: member.node))
+      let leftAt = max(history.lastFailure(of: member.node), monitor.lastTimeAsVoter(of: member.node))
+      return (member.role == .learner ? 0 : 1, neighbors(member), leftAt)
     }
     let candidates = view.members.filter { member in
       guard member.role != .voter, isEligible(member) else { return false }

@@ -10,7 +10,14 @@ import Foundation
 /// Used only from the thread of its run. Virtual time is paused while the process computes, so the process needs no
 /// tracing.
 package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
+  /// A line that the policy wrote, or the reason why it wrote none.
+  package typealias Response = Result<String, PolicyError>
+
   package let name: String
+  /// Called with each response, so that a live node can record it.
+  package var onResponse: (Response) -> Void = { _ in }
+  /// If set, the next calls take these responses, and the process is never started.
+  package var recordedResponses: ArraySlice<Response>?
   /// The number of failed client requests so far, which is sent to the policy as feedback; nil if feedback is
   /// disabled.
   package var failedRequests: Int?
@@ -192,7 +199,21 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
   // MARK: The process
 
   private func exchange(_ line: String) throws -> Value {
-    let process = try self.process ?? start()
+    let result = Response { () throws(PolicyError) in try respond(to: line) }
+    onResponse(result)
+    lastResponse = try result.get()
+    guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8))
+    else {
+      throw invalidResponse("JSON on one line; write log messages to standard error")
+    }
+    parsed = (lastResponse, response)
+    return response
+  }
+
+  private func respond(to line: String) throws(PolicyError) -> String {
+    if let recorded = recordedResponses?.popFirst() { return try recorded.get() }
+    guard recordedResponses == nil else { throw PolicyError("has no recorded response") }
+    let process = try start()
     process.send(Array(line.utf8) + [UInt8(ascii: "\n")])
     switch process.line(within: command.timeout.seconds, isInterrupted: { Interruption.isRequested }) {
     case .text(let text): lastResponse = text
@@ -203,16 +224,17 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
         "did not respond within \(Units.text(command.timeout)) of real time; it must write and flush one line per request"
       )
     }
-    guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8))
-    else {
-      throw invalidResponse("JSON on one line; write log messages to standard error")
+    // A line that is not JSON gets a more helpful error from the caller.
+    if process.hasUnreadLines, (try? Value(json: Array(lastResponse.utf8))) != nil {
+      throw invalidResponse("only one line per request")
     }
-    parsed = (lastResponse, response)
-    guard !process.hasUnreadLines else { throw invalidResponse("only one line per request") }
-    return response
+    return lastResponse
   }
 
-  private func start() throws -> ChildProcess {
+  /// Starts the process unless it has been started.
+  @discardableResult
+  package func start() throws(PolicyError) -> ChildProcess {
+    if let process { return process }
     // Writing to a child that has exited must not terminate this process.
     signal(SIGPIPE, SIG_IGN)
     do {

@@ -21,6 +21,9 @@ struct InitCluster: ParsableCommand {
   @Option(help: "The number of spare nodes that can be added later.")
   var spares = 0
 
+  @Flag(help: "Let the cluster heal itself, for example by replacing a failed voter with a spare.")
+  var healing = false
+
   @Option(help: "The first node's gRPC port. Other nodes use consecutive ports; HTTP ports are 100 higher.")
   var port = 7_101
 
@@ -41,9 +44,9 @@ struct InitCluster: ParsableCommand {
     let cluster = try LocalCluster(
       creating: directory, name: "local-" + String(UInt32.random(in: 1 << 20..<1 << 24), radix: 16),
       nodes: (1...nodes + spares).map { "n\($0)" }, voters: nodes, at: Address("127.0.0.1", port),
-      network.transport, usesTLS: network.tls)
+      network.transport, usesTLS: network.tls, heals: healing)
     let commands =
-      cluster.access.names.prefix(nodes).map {
+      cluster.access.names.prefix(healing ? nodes + spares : nodes).map {
         Invocation.command(["node", "--config", "\(directory)/\($0).yaml"]) + " &"
       }
       + [Invocation.command(["kv", "put", "color", "blue", "--config", "\(directory)/client.yaml"])]

@@ -111,18 +111,32 @@ struct Parity: AsyncParsableCommand {
     abstract: "Run scenarios live and simulated, and compare the results in a Markdown table.",
     discussion: """
       Each cell shows, in milliseconds, the median and range over \(ParityTable.seeds) simulated seeds, then a slash \
-      and the live result, in bold if it is outside that range. Faults unsupported in live runs are omitted from both.
+      and each live result, in bold if it is outside that range. Faults unsupported in live runs are omitted from both.
       """)
 
   @OptionGroup var options: ScenarioOptions
 
+  @Option(help: "The number of live runs of each scenario, with consecutive seeds.")
+  var runs: UInt64 = 1
+
+  func validate() throws {
+    guard (1...ParityTable.seeds).contains(runs) else {
+      throw ValidationError("--runs must be from 1 to \(ParityTable.seeds)")
+    }
+  }
+
   func run() async throws {
     let scenarios = try options.read()
-    let display = ProgressDisplay(isOn: true, runs: UInt64(scenarios.count), logs: true)
-    try Terminal.print(ParityTable.header)
+    let display = ProgressDisplay(isOn: true, runs: UInt64(scenarios.count) * runs, logs: true)
+    let table = ParityTable(scenarios)
+    try Terminal.print(table.header)
     for live in scenarios {
-      let row = try await ParityTable.row(live, options.evaluateAndStore(options.perform(live, display)))
-      display.finishRun()
+      var summaries: [RunSummary] = []
+      for run in 0..<runs {
+        summaries.append(try await options.evaluateAndStore(options.perform(live.advancingSeed(by: run), display)))
+        display.finishRun()
+      }
+      let row = try await table.row(live, summaries)
       display.clear()
       try Terminal.print(row)
     }

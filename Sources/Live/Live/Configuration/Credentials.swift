@@ -21,6 +21,13 @@ final class Credentials: Sendable {
     let check: PeerVerifier?
     /// The DNS names in this process's certificate.
     let names: [String]
+    private let validity: (start: Date, end: Date)
+
+    /// The elapsed fraction of the certificate's lifetime, from 0 to 1.
+    var age: Double {
+      let lifetime = validity.end.timeIntervalSince(validity.start)
+      return lifetime > 0 ? min(max(Date().timeIntervalSince(validity.start) / lifetime, 0), 1) : 1
+    }
 
     init(
       _ settings: TLSConfiguration, leaf: Certificate, files: [[UInt8]] = [], check: PeerVerifier? = nil,
@@ -29,6 +36,7 @@ final class Credentials: Sendable {
       client = settings
       server = settings
       names = leaf.dnsNames
+      validity = (leaf.notValidBefore, leaf.notValidAfter)
       self.files = files
       self.check = check
       self.grpcClient = grpcClient

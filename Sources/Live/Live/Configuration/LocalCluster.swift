@@ -20,7 +20,7 @@ package struct LocalCluster: Sendable {
   package init(
     creating directory: String, name: String, nodes: [String], voters: Int? = nil, at first: Address,
     _ transport: TransportKind,
-    usesTLS: Bool
+    usesTLS: Bool, heals: Bool = false
   ) throws {
     self.directory = directory
     self.usesTLS = usesTLS || transport == .http2
@@ -32,8 +32,9 @@ package struct LocalCluster: Sendable {
         name: name, addresses: Addresses(grpc: Address(first.host, port), http: Address(first.host, port + 100)))
     }
     // Real hosts can stall for longer than the 150 ms election timeout that scenarios use by default.
+    let healing = heals ? ", healing: on" : ""
     let raft =
-      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(CanonicalYAML.list(nodes.prefix(voters ?? .max).map(CanonicalYAML.word)))}\n"
+      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(CanonicalYAML.list(nodes.prefix(voters ?? .max).map(CanonicalYAML.word)))\(healing)}\n"
     for name in nodes {
       try DataDirectory<RaftRecord>.create("\(directory)/\(name)")
       try write(

@@ -1,9 +1,14 @@
 #if Live
+import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import FaultlineRecordings
 import FaultlineScenarioLanguage
+import FaultlineSystem
 import FaultlineTelemetry
+import FaultlineWorld
 
 /// The contents of a node's configuration file.
 package struct NodeConfiguration: Sendable {
@@ -25,10 +30,20 @@ package struct NodeConfiguration: Sendable {
   var sampler = TelemetrySettings().sampler
   var propagators: [Propagator] = [.b3, .traceContext]
   var raft = RaftSettings()
+  var size: Int?
+  var zones: [ClusterLayout.Zone] = []
+  var actions = HealingActions()
 
   var id: NodeID { NodeID(UInt32(access.names.firstIndex(of: name) ?? 0)) }
   var addresses: Addresses { listen ?? access.members[id.index].addresses }
   var voters: [NodeID] { raft.voters ?? access.members.indices.map { NodeID(UInt32($0)) } }
+
+  /// Returns the settings of the control loop, without the remediations that this node cannot carry out.
+  func preparedHealing() -> ClusterHealingSettings? {
+    guard var healing = raft.healing else { return nil }
+    for remedy in actions.missing { healing.loop.remedies.remove(RemedySet(remedy)) }
+    return ClusterLayout(size: size ?? voters.count, zones: zones).prepare(healing, nodes: access.names)
+  }
 
   /// A Markdown table of all configuration keys.
   package static var table: String {
@@ -79,6 +94,14 @@ package struct NodeConfiguration: Sendable {
       "raft", \.raft, { RaftSettings.keys($0?.access.names ?? []).format },
       "The Raft settings, as in a scenario's `cluster.raft`. `voters` is the initial voter set; never change it."
     ).otherwise("as in a scenario").page("reference/scenarios.md")
+    Key("size", \.size, .integer(1...256), "The number of voters that `raft.healing` maintains.")
+      .otherwise("that of `raft.voters`")
+    Key(
+      "zones", \.zones, { .zones(of: $0?.access.names ?? []) },
+      "The zones over which `raft.healing` spreads the voters, such as `{east: [n1, n4], west: [n2, n5]}`."
+    ).otherwise("none").written { !$0.zones.isEmpty }
+    Key("actions", \.actions, HealingActions.keys.format, HealingActions.keys.explanation)
+      .listing(HealingActions.keys).otherwise("none").written { $0.raft.healing != nil }
   } check: { node, fields throws(ScenarioError) in
     try ClusterAccess.keys.check(&node.access, fields)
     _ = try fields.required("name").word(of: node.access.names)
@@ -90,6 +113,10 @@ package struct NodeConfiguration: Sendable {
     {
       throw try fields.required(node.listen == nil ? "members" : "listen")
         .keyError("\(open) is not a loopback address; set `tls` or `token_file`")
+    }
+    if let size = node.size, size > node.access.members.count {
+      throw try fields.required("size").mismatch(
+        expected: "at most \(node.access.members.count), the number of `members`")
     }
     guard let raft = fields.optional("raft") else { return }
     if node.raft.randomizes || node.raft.begin.term > 0 {
@@ -112,7 +139,13 @@ package struct NodeConfiguration: Sendable {
 }
 
 extension NodeConfiguration {
-  package init(path: String) throws(ScenarioError) { self = try Self.keys.read(Self.fields(of: path)) }
+  package init(path: String) throws(ScenarioError) {
+    self = try TrustBoundary.enclose { () throws(ScenarioError) in
+      // The user has named the file, so it may contain commands.
+      TrustBoundary.current.trust(source: path)
+      return try Self.keys.read(Self.fields(of: path))
+    }
+  }
 }
 
 extension Format<[String]> {
@@ -120,6 +153,30 @@ extension Format<[String]> {
     read: { field throws(ScenarioError) in
       try field.list("a list of names").map { name throws(ScenarioError) in try name.text("a name") }
     }, write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) }, schema: ["type": "array"])
+}
+
+extension Format<[ClusterLayout.Zone]> {
+  fileprivate static func zones(of names: [String]) -> Format {
+    let list = Format<[NodeID]>.nodes(names)
+    return Format(
+      read: { field throws(ScenarioError) in
+        guard let entries = field.entries else { throw field.mismatch(expected: "a map of zones and their nodes") }
+        var zones: [ClusterLayout.Zone] = []
+        for (name, members) in entries {
+          guard ScenarioReader.isName(name, limit: 64) else {
+            throw members.keyError("expected a name using a-z, 0-9 and -")
+          }
+          let nodes = try list.read(members)
+          if let node = zones.flatMap(\.nodes).first(where: nodes.contains) {
+            throw members.error("found \(names[node.index]) in two zones; expected at most one")
+          }
+          zones.append(.init(name: name, nodes: nodes))
+        }
+        return zones
+      },
+      write: { CanonicalYAML.map($0.map { (CanonicalYAML.word($0.name), list.write($0.nodes)) }) },
+      schema: ["type": "object"])
+  }
 }
 
 extension Format<String> {

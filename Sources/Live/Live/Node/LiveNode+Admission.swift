@@ -155,6 +155,7 @@ extension LiveNode {
       switch message {
       case .request(let request) where isClient: try check(request.operation)
       case .openSession where isClient, .raft where !isClient, .versionRefused where !isClient: break
+      case .healing where !isClient || message.isVoterLookup: break
       default:
         throw reject(
           "malformed", .invalidArgument, "the batch contains a message type that this sender may not send")
@@ -192,6 +193,13 @@ extension LiveNode {
     if let problem = operation.sizeLimitError(maxValue: config.access.maxValue) {
       throw reject("too_large", .tooLarge, problem)
     }
+  }
+}
+
+extension KVMessage {
+  /// Whether this is a request for the current voters, the only healing message that a client may send.
+  fileprivate var isVoterLookup: Bool {
+    if case .healing(let message) = self, case .listVoters = message.content { true } else { false }
   }
 }
 

@@ -78,10 +78,16 @@ extension LiveNode {
     let bytes = try await body(of: request, limit: NodeConfiguration.batchLimit)
     return try await callers.withCaller(until: call.deadline()) { caller in
       let batch = try await receive(bytes, call, from: caller)
-      let expected = batch.header.lane == .client ? batch.items.count : 0
+      let requests = batch.header.lane == .client ? batch.items.map(\.message) : []
+      // A spare does not respond to a request for the voters, which must not hold back the other responses.
+      let expected = requests.count { !$0.isHealing }
       var messages = [KVMessage]()
       var responses = caller.responses.makeAsyncIterator()
-      while messages.count < expected, let more = await responses.next() { messages += more }
+      var isComplete = requests.isEmpty
+      while !isComplete, let more = await responses.next() {
+        messages += more
+        isComplete = messages.count { !$0.isHealing } >= expected
+      }
       // The client retries requests whose responses do not fit in the first batch.
       return Response(Batch.responses(messages)[0].encoded(), "application/octet-stream")
     }
@@ -119,5 +125,9 @@ extension LiveNode {
     if error.code == .unauthenticated { response.headers[.wwwAuthenticate] = "Bearer" }
     return response
   }
+}
+
+extension KVMessage {
+  fileprivate var isHealing: Bool { if case .healing = self { true } else { false } }
 }
 #endif

@@ -1,7 +1,9 @@
 #if Live
 import Foundation
+import FaultlineControlLoop
 import FaultlineLiveHost
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
@@ -26,6 +28,7 @@ package final class LiveNode: Sendable {
   let isStopping = Atomic(false)
 
   private let recorder: InputRecorder?
+  private let actions: ActionRunner?
   private let restarts: UInt64
   private let since = LiveTelemetry.now
   private let serverTasks = ServerTasks()
@@ -53,6 +56,8 @@ package final class LiveNode: Sendable {
     var raft = config.raft
     // A nonzero build time makes the program delegate snapshot building to the host.
     raft.snapshots?.buildTime = .milliseconds(1)
+    raft.healing = config.preparedHealing()
+    actions = raft.healing.map { ActionRunner(config, $0) }
     let program = RaftKV(server: config.id, of: names.count, raft)
     recorder = try config.record.map { directory in
       try InputRecorder(
@@ -62,15 +67,25 @@ package final class LiveNode: Sendable {
         directory: directory, name: config.name, incarnation: recovered.restarts, limit: config.recordLimit
       ) { log("recording_ended", ["reason": $0]) }
     }
+    if let policy = program.externalPolicy { try Self.start(policy, recorder) }
     let telemetry = LiveTelemetry(
       process: config.id.index, names: names, sampler: config.otlp == nil ? nil : config.sampler)
     self.telemetry = telemetry
     restarts = recovered.restarts
-    host = RealHost(program, seed: seed, disk: disk, recorder: recorder, telemetry: telemetry) { $0.takeWork() }
+    host = RealHost(
+      program, seed: seed, disk: disk, recorder: recorder, telemetry: telemetry, takeWork: { $0.takeWork() },
+      afterStep: IncidentLogger(config.access).observe)
     limiter = ConnectionLimiter(limit: config.maxConnections) { telemetry.add(SeriesKey(.refusals, $0)) }
     callers = CallerRegistry(telemetry)
     peers = Peers(config, host, credentials)
     host.start(recovered, deliver: deliver)
+  }
+
+  /// Starts a policy ahead of its first call, because the node handles no messages while it waits for a response.
+  private static func start(_ policy: ExternalPolicy, _ recorder: InputRecorder?) throws {
+    policy.onResponse = { recorder?.add($0) }
+    try closeDescriptorsOnExec()
+    do { try policy.start() } catch { throw LiveError(.invalidArgument, "the policy \(policy.name) \(error)") }
   }
 
   /// Opens and locks the data directory. A missing directory or a changed configuration is an error, because a node
@@ -106,6 +121,9 @@ package final class LiveNode: Sendable {
     log(
       "starting",
       ["name": config.name, "grpc": config.addresses.grpc, "http": config.addresses.http, "restarts": restarts])
+    for remedy in config.actions.missing where config.raft.healing?.loop.remedies.contains(remedy) == true {
+      log("remediation_disabled", ["remediation": remedy.word, "reason": "`actions` has no command for it"])
+    }
     serverTasks.start(serveGRPC, serveHTTP, peers.run, reloadCredentials)
     try await serverTasks.wait(until: shouldStop)
     await drain()
@@ -128,11 +146,26 @@ package final class LiveNode: Sendable {
         let tags = RaftKV.tags.filter { status.has($0.bit) }.map(\.name.description)
         log("role", ["role": tags.joined(separator: ","), "term": status.epoch])
       case .exit(let reason): serverTasks.fail(StorageError(config.name, reason))
+      case .restart(let process): actions?.restart(process.host)
+      case .identity(let request): handle(request)
       case .reply: break
       }
     }
     peers.flush()
     for (endpoint, messages) in responses { callers.deliver(endpoint, messages) }
+  }
+
+  private func handle(_ request: IdentityRequest) {
+    guard let tls = credentials.tls else { return }
+    switch request {
+    case .status:
+      var status = IdentityStatus()
+      status.age = tls.age
+      host.submit(.admin(status))
+    case .renew: actions?.renewIdentity()
+    // A live node cannot tell whether the issuer is available, so the loop never blames a node for a failed renewal.
+    case .sync: break
+    }
   }
 
   /// Reloads the credentials every second. A new certificate applies to new connections; a CA or token change

@@ -182,6 +182,11 @@ final class ControlledCluster: @unchecked Sendable {
     config.data = name
     config.access = hosts[index].access
     config.raft = raft
+    if let healing = raft.healing {
+      config.zones = ClusterLayout(of: healing).zones
+      // This process supervises the nodes. It carries out a restart when it reads the request in the leader's log.
+      config.actions.restart = ["/bin/true"]
+    }
     config.record = recordings
     config.recordLimit = 3 << 30
     config.seed = seed
@@ -234,6 +239,11 @@ final class ControlledCluster: @unchecked Sendable {
     output += String(format: "%.3f ", (now - .zero).seconds) + "\(plan.names[index]) \(line)\n"
     let fields = line.split { $0 == " " || $0 == "=" }.dropFirst(2).map(String.init)
     if fields.starts(with: ["event", "recording_ended"]) { failures.append(line) }
+    if fields.dropLast() == ["event", "action_started", "action", "restart", "subject"],
+      let subject = fields.last.flatMap(plan.names.firstIndex)
+    {
+      report(.restart(NodeID(UInt32(subject))), of: index, incarnation)
+    }
     guard fields.count == 6, fields[1] == "role", let term = UInt64(fields[5]) else { return }
     let tags = RaftKV.tags.filter { fields[3].split(separator: ",").contains("\($0.name)") }.reduce(0) {
       $0 | UInt32(1) << $1.bit

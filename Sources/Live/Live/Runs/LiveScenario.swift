@@ -58,9 +58,16 @@ package struct LiveScenario: Sendable {
     if links.contains(where: { !$0.connectsInstantly }) {
       differences.append("connections use the timeout and backoff of live nodes")
     }
+    if raft.requestWork != nil { differences.append("requests take their real CPU time") }
     if original.schedule != .plan(.earliest) || original.ties != .sequence {
       differences.append("the operating system determines the event order")
     }
+  }
+
+  package func advancingSeed(by offset: UInt64) -> LiveScenario {
+    var live = self
+    live.scenario.seed &+= offset
+    return live
   }
 
   private static let killingFaults = [

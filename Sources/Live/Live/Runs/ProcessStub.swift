@@ -19,6 +19,7 @@ struct ProcessStub: Program {
   enum Report: AdministratorCommand {
     case status(Status)
     case reply(RequestID, KVOutcome)
+    case restart(NodeID)
     case exit
 
     var summary: String { "" }
@@ -35,6 +36,7 @@ struct ProcessStub: Program {
     switch report {
     case .status(let new): status = new
     case .reply(let request, let outcome): effects.append(.reply(request, outcome))
+    case .restart(let node): effects.append(.restart(Endpoint(node)))
     case .exit: effects.append(.exit("ended"))
     }
   }

@@ -22,12 +22,7 @@ final class WatchedProcess: @unchecked Sendable {
     line: @escaping @Sendable (String) -> Void = { _ in },
     ended: @escaping @Sendable (Int32?) -> Void = { _ in }
   ) throws {
-    // Children inherit NIO's sockets by default, which would keep a connection open after a proxy closes it.
-    for case let descriptor? in try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").map({
-      Int32($0)
-    }) where descriptor > 2 {
-      _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
-    }
+    try closeDescriptorsOnExec()
     child = try ChildProcess(
       arguments, errors: .output, environment: environment.merging([Self.childVariable: "1"]) { $1 })
     running.enter()

@@ -24,6 +24,13 @@ package struct KVHealing: Sendable {
     var blockedCycles = 0
   }
 
+  /// A restart that was requested from a host, which sends no acknowledgment.
+  private struct Restart: Sendable {
+    let subject: NodeID
+    let incarnation: UInt64?
+    let deadline: Instant
+  }
+
   package private(set) var healer: ClusterHealer
   /// The healer's outputs in the current step, for checkers and telemetry.
   package var events: [HealerOutput] = []
@@ -33,6 +40,7 @@ package struct KVHealing: Sendable {
   private var probes: MemberProbes
   private var identities = MemberIdentities()
   private var rebuild: Rebuild?
+  private var restart: Restart?
   private var isCycling = false
   /// The term of the last cycle.
   private var term: Term = 0
@@ -84,6 +92,7 @@ package struct KVHealing: Sendable {
     probes.beginCycle(raft.configuration, identities, at: now)
     measure(raft, &effects)
     continueRebuild(raft, at: now, &effects)
+    continueRestart(at: now)
     let view = raft.view(nodes: nodes, spares: probes.spares) { identities.completing(probes.member($0, $1)) }
     healer.cycle(view, decides: raft.decides, at: now) { context.choose(.healing, slot: 2, below: $0) }
 
@@ -239,7 +248,8 @@ package struct KVHealing: Sendable {
     switch remedy {
     case .restart:
       effects.append(.restart(Endpoint(subject)))
-      healer.finished(.done, at: now)
+      let deadline = now + healer.settings.value.loop.remedyTimeout
+      restart = Restart(subject: subject, incarnation: healer.view[subject]?.incarnation, deadline: deadline)
     // Raft sends the snapshot and the log, and `continueRebuild` waits for that.
     case .rebuild: break
     case .renewIdentity:
@@ -248,6 +258,17 @@ package struct KVHealing: Sendable {
       effects.append(.identity(.sync, under: nil))
     default: healer.finished(.refused, at: now)
     }
+  }
+
+  /// Ends a restart when the subject reports from a new process, or has failed to do so in time.
+  private mutating func continueRestart(at now: Instant) {
+    guard let open = restart.take(), healer.currentDecision == HealingDecision(.restart, open.subject) else {
+      return
+    }
+    guard probes.member(open.subject, .voter).incarnation == open.incarnation else {
+      return healer.finished(.done, at: now)
+    }
+    if now < open.deadline { restart = open } else { healer.finished(.failed, at: now) }
   }
 
   private mutating func continueRebuild(_ raft: Raft, at now: Instant, _ effects: inout Effects<RaftKV>) {

@@ -43,6 +43,20 @@ package struct FaultTimeline: Hashable, Sendable {
   package fileprivate(set) var phases: [Phase] = []
   package private(set) var rejections: [Rejection] = []
 
+  /// Returns a timeline in which a process is also down while it is down in `recorded`. A real process starts later
+  /// than the simulation that controls it assumes, or never.
+  func addingDowntimes(of recorded: FaultTimeline) -> FaultTimeline {
+    var merged = self
+    merged.phases = Set((phases + recorded.phases).map(\.from)).sorted().map { time in
+      let planned = phases.last { $0.from <= time }
+      let actual = recorded.phases.last { $0.from <= time }
+      let down = Set(planned?.down ?? []).union(actual?.down ?? [])
+      return Phase(
+        from: time, disturbances: planned?.disturbances ?? [], absent: planned?.absent ?? [], down: down.sorted())
+    }
+    return merged
+  }
+
   mutating func recordRejection(between hosts: Set<NodeID>, at now: Instant) {
     let until = now + Self.rejectionMemory
     if let last = rejections.lastIndex(where: { $0.hosts == hosts }), rejections[last].until >= now {

@@ -47,6 +47,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   package mutating func load(_ program: P, into index: Int) {
     simulation.processes[index].program = program
     simulation.setState(of: index, to: .up)
+    simulation.recordFaultPhase()
     if !recorded.insert(index).inserted { simulation.processes[index].restarts += 1 }
   }
 
@@ -96,6 +97,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   /// Copies the fault records and connection counts from the simulation that controlled the cluster.
   package mutating func adopt<Q, K>(from control: Simulation<Q, K>) {
     simulation.faults.records = control.faults.records
+    simulation.faults.timeline = control.faults.timeline.addingDowntimes(of: simulation.faults.timeline)
     simulation.core = control.core
     simulation.counts.connections = control.counts.connections
   }
