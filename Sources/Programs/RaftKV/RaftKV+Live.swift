@@ -1,5 +1,7 @@
+import FaultlineControlLoop
 import FaultlineHealing
 import FaultlineNode
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
@@ -31,6 +33,9 @@ extension RaftKV {
     section.healing = settings.healing?.value
     return section
   }
+
+  /// The external program that acts as this server's healing policy; nil if there is none.
+  package var externalPolicy: ExternalPolicy? { section?.healing?.loop.policy.base as? ExternalPolicy }
 
   /// Hands the host the task of building a snapshot, so that it can run in the background. The last step must have
   /// requested the task with a `work` effect. If the host does not call this method, the server builds an identical

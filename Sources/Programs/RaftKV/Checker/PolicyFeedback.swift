@@ -6,7 +6,7 @@ import FaultlinePrimitives
 
 extension RaftKV {
   /// The external policy of the run; nil if there is none, or if this process is a server.
-  package var externalPolicy: ExternalPolicy? {
+  var feedbackReceiver: ExternalPolicy? {
     guard let healing = boxedClient?.value.settings.healing, healing.value.command != nil else { return nil }
     return healing.value.loop.policy.base as? ExternalPolicy
   }

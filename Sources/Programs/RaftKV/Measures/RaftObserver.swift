@@ -40,7 +40,7 @@ package struct RaftObserver: Checker {
     observedAt = now
     let serverStatus = program.serverStatus
     guard process < checker.servers else {
-      if groupObserver != nil { program.externalPolicy?.countFailedRequests(in: effects) }
+      if groupObserver != nil { program.feedbackReceiver?.countFailedRequests(in: effects) }
       return
     }
     groupObserver?.value.observe(input, program, process: process, at: now, &checker)
