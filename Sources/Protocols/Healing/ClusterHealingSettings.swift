@@ -16,6 +16,8 @@ package struct ClusterHealingSettings: Hashable, Sendable {
   package var disabledSafeguards: [Safeguard] = []
   /// Whether a dead voter is removed before its replacement is added, because the system rejects the other order.
   package var removesFirst = false
+  /// Whether `rebuild` cannot wipe a node, and only restores one whose disk is already empty.
+  package var rebuildsOnlyLostData = false
 
   /// The configured number of voters. Set by `prepared`.
   package private(set) var size = 0

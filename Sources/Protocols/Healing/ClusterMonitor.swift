@@ -9,6 +9,8 @@ struct ClusterMonitor: Sendable {
   private struct History: Sendable {
     var role: ClusterView.Role
     var silence = Nanoseconds.zero
+    /// The length of the latest period of silence.
+    var downtime = Nanoseconds.zero
     var lag = Nanoseconds.zero
     var logIndex: UInt64?
     var incarnation: UInt64?
@@ -21,11 +23,11 @@ struct ClusterMonitor: Sendable {
   private var lastCommit: UInt64?
   private(set) var quorumLoss = Nanoseconds.zero
 
-  /// Returns when the node was last seen to have restarted; nil if that was not recently.
-  func lastRestart(of node: NodeID) -> Instant? { histories[node]?.restarts.last }
-
-  /// Returns when the node was last seen as a voter, or the earliest instant if it never was.
-  func lastTimeAsVoter(of node: NodeID) -> Instant { histories[node]?.wasVoterAt ?? Instant(nanoseconds: .min) }
+  /// Returns when the node was last seen to have restarted, and how long it was down; nil if it has not restarted.
+  func lastRestart(of node: NodeID) -> (at: Instant, downtime: Nanoseconds)? {
+    guard let history = histories[node], let time = history.restarts.last else { return nil }
+    return (time, history.downtime)
+  }
 
   /// Adds the derived sensors and the symptoms to the view of a new cycle.
   mutating func complete(_ view: inout ClusterView, _ settings: ClusterHealingSettings, at now: Instant) {
@@ -55,6 +57,7 @@ struct ClusterMonitor: Sendable {
     let hasNewRole = exchange(&history.role, with: member.role) != member.role
     if member.role == .voter { history.wasVoterAt = now }
     history.silence = member.isAlive || hasNewRole ? .zero : history.silence + elapsed
+    if history.silence > .zero { history.downtime = history.silence }
     member[.silence] = history.silence.seconds
 
     let isBehind = member.logIndex.map { $0 < commit } ?? false

@@ -43,7 +43,8 @@ enum Obstacle: Equatable {
 struct Safeguards {
   typealias Member = ClusterView.Member
 
-  /// During a rolling restart, a voter may be silent for this multiple of the `silence` threshold.
+  /// During a rolling restart, the `silence` threshold grows by this multiple of the previous voter's downtime, up to
+  /// this multiple of itself.
   private static let rollingRestartFactor = 3.0
 
   let view: ClusterView
@@ -76,6 +77,8 @@ struct Safeguards {
     case .transferLeadership where !isLeader: return "the node is not the leader"
     case .transferLeadership where successor == nil: return "no healthy voter can take over"
     case .replace where isLeader, .remove where isLeader, .rebuild where isLeader: return "the node is the leader"
+    case .rebuild where settings.rebuildsOnlyLostData && subject[.dataLoss] <= 1:
+      return "the node has not lost its data"
     case .replace where subject.role != .voter: return "the node is not a voter"
     case .replace where view.voters.count > view.size: return nil
     case .addVoter where view.voters.count >= view.size: return "no voter is missing"
@@ -117,7 +120,8 @@ struct Safeguards {
     guard silence < limit * Self.rollingRestartFactor else { return false }
     return view.voters.contains { voter in
       guard voter.node != subject.node, let restart = monitor.lastRestart(of: voter.node) else { return false }
-      return (now - restart).seconds < silence + limit * Self.rollingRestartFactor
+      let isRecent = (now - restart.at).seconds < silence + limit * Self.rollingRestartFactor
+      return isRecent && silence < limit + restart.downtime.seconds * Self.rollingRestartFactor
     }
   }
 
@@ -153,7 +157,9 @@ struct Safeguards {
   /// Returns whether a spare or learner may become a voter. A new learner has time to start and to catch up.
   func isEligible(_ member: Member) -> Bool {
     guard settings.applies(.healthyTarget) else { return true }
-    guard member.role == .learner else { return member.isHealthy }
-    return member.symptoms.allSatisfy { $0 == .memberLagging && member.isCatchingUp }
+    // The loop renews a certificate only once the node is a member.
+    let symptoms = member.symptoms.filter { $0 != .identityExpiring || member[.identityAge] >= 1 }
+    guard member.role == .learner else { return member.isReachable && symptoms.isEmpty }
+    return symptoms.allSatisfy { $0 == .memberLagging && member.isCatchingUp }
   }
 }

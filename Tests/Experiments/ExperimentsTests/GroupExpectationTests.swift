@@ -63,6 +63,38 @@ struct GroupExpectationTests {
     #expect(result.findings[0].outcome == .passed)
   }
 
+  @Test(
+    "Exits of the lost voter and faults on an idle spare do not restart the time limit",
+    arguments: [
+      "{at: 1s, for: 8s, disk: {nodes: n3, full: true}}",
+      "{at: 1s, for: 8s, crash: n3}, {at: 5s, for: 10ms, pause: n5}",
+    ])
+  func irrelevantEvents(faults: String) throws {
+    #expect(try Self.run(Self.scenario(Self.redundancy, faults, cluster: "nodes: 5")).verdict == .violation)
+  }
+
+  @Test("A scripted membership change does not excuse a later shrinking by the loop")
+  func shrinkingAfterScript() throws {
+    let faults = "{at: 500ms, membership: {learn: n4}}, {at: 1s, crash: n3}"
+    #expect(try Self.run(Self.scenario(Self.redundancy, faults, raft: Self.shrinking)).verdict == .violation)
+  }
+
+  @Test("The crash of a spare is no evidence that crashes are healed")
+  func unrelatedFault() throws {
+    let scenario = try Self.scenario(
+      "{heals: {kinds: [crash], within: 5s}}", "{at: 1s, for: 2s, pause: n3}, {at: 2s, crash: n5}",
+      raft: "healing: {policy: none}", cluster: "nodes: 5")
+    #expect(try Self.run(scenario).verdict == .inconclusive)
+  }
+
+  @Test("A spare with an old wire version violates no invariant")
+  func oldSpare() throws {
+    let scenario = try Self.scenario(
+      "safety", "{at: 1s, crash: n3}", raft: "healing: {\(Self.loop)}",
+      cluster: "nodes: [n1, n2, n3, {name: n4, raft: {wire_version: 3}}]")
+    #expect(try Self.run(scenario).verdict == .pass)
+  }
+
   @Test("The intended members follow replacements, and the repairs are measured")
   func replacements() throws {
     let expect =

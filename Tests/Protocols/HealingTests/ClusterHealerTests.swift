@@ -92,12 +92,23 @@ struct ClusterHealerTests {
   @Test("A voter gets three times as long to return during a rolling restart")
   func rollingRestart() {
     var cluster = ModelCluster()
-    cluster.run(seconds: 2)
+    cluster.down = [1]
+    cluster.run(seconds: 12)
     cluster.incarnations[1] = 1
     cluster.down = [2]
     cluster.run(seconds: 44)
     #expect(cluster.steps.isEmpty && cluster.alerts == 0)
     cluster.run(seconds: 6)
+    #expect(cluster.steps == Self.replacement)
+  }
+
+  @Test("A brief restart of another voter does not delay a replacement")
+  func briefRestart() {
+    var cluster = ModelCluster()
+    cluster.run(seconds: 2)
+    cluster.incarnations[1] = 1
+    cluster.down = [2]
+    cluster.run(seconds: 20)
     #expect(cluster.steps == Self.replacement)
   }
 

@@ -35,7 +35,7 @@ struct GroupStudy {
   }
 
   var availability: AvailabilityCheck { AvailabilityCheck(clients, plan, states) }
-  var redundancy: RedundancyCheck? { record == nil ? nil : RedundancyCheck(clients, plan, states) }
+  var redundancy: RedundancyCheck? { record == nil ? nil : RedundancyCheck(clients, plan, record, states) }
 
   /// The measures of the group, except for those of `ServiceComparison`.
   var figures: [Figures] {

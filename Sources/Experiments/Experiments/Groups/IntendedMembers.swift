@@ -22,6 +22,8 @@ struct IntendedMembers {
   /// The voters that have been dead since long before their promotion.
   private var promotedDead: [NodeID] = []
 
+  /// Whether the scenario requested the latest change of the voters.
+  private var isScripted = false
   private(set) var voters: [NodeID]
   private(set) var size: Int
   private(set) var leader: NodeID?
@@ -54,7 +56,11 @@ struct IntendedMembers {
     for (start, next) in zip(starts, starts.dropFirst() + [end]) {
       let begun = waiting.prefix { $0.times.lowerBound <= start }
       waiting.removeFirst(begun.count)
-      let changes = (active.filter { $0.times.upperBound <= start } + begun).filter { $0.kind != .stopped }
+      let changes = (active.filter { $0.times.upperBound <= start } + begun).filter { change in
+        // Nothing changes for a host that stays failed, even if its process keeps exiting.
+        change.kind != .stopped
+          && !active.contains { $0.target == change.target && $0.kind == .failed && $0.times.upperBound > start }
+      }
       active = (active + begun).filter { $0.times.upperBound > start }
       let health = ClusterHealth(active)
       advance(to: start, health)
@@ -77,7 +83,8 @@ struct IntendedMembers {
       voters = admit(commit, at: now)
       outgoing = clients.scenario.nodes(named: commit.outgoing)
       proposed = []
-      if isScripted(at: now) { size = voters.count }
+      // A loop maintains its configured size, and treats additional voters as a surplus.
+      if isScripted { size = plan.loop == nil ? voters.count : min(voters.count, plan.members.count) }
     }
     while let proposal = proposals.first, proposal.atNS <= now.nanoseconds {
       proposals.removeFirst()
@@ -86,13 +93,15 @@ struct IntendedMembers {
     }
     promotedDead = promotedDead.filter { health.isLost($0, to: intended) }
     let others = (proposed + [outgoing]).filter { !$0.isEmpty }
-    electorates = isScripted(at: now) ? [voters] + others : ([voters] + others).map(corrected)
+    electorates = isScripted ? [voters] + others : ([voters] + others).map(corrected)
     intended = electorates[0]
   }
 
   /// Returns the voters of a configuration, and notes the new ones that are dead.
   private mutating func admit(_ membership: GroupRecord.Membership, at now: Instant) -> [NodeID] {
     let next = clients.scenario.nodes(named: membership.voters)
+    let changed = Set(next).symmetricDifference(voters)
+    if !changed.isEmpty { isScripted = isScripted(changed, at: now) }
     let lasting = ClusterHealth(
       impairments.filter { $0.times.contains(now) && now - $0.times.lowerBound > noticeTime })
     let known = voters + proposed.joined()
@@ -107,12 +116,12 @@ struct IntendedMembers {
     return legitimate + intended.filter { !legitimate.contains($0) }.prefix(size - legitimate.count)
   }
 
-  /// Returns whether a membership change at this time may be the scenario's own.
-  private func isScripted(at now: Instant) -> Bool {
-    clients.recording.faults.lazy.flatMap(\.occurrences).contains { fault in
-      guard let action = fault.action, fault.from <= now else { return false }
-      // A Raft group may complete a requested change at any later time.
-      return action.kind == "membership" || action.runsCommands && now <= (fault.until ?? now) + noticeTime
-    }
+  /// Returns whether the scenario may have requested that these nodes join or leave at this time.
+  private func isScripted(_ changed: Set<NodeID>, at now: Instant) -> Bool {
+    let begun = clients.recording.faults.flatMap(\.occurrences).filter { $0.from <= now }
+    // A Raft group may complete a requested change at any later time.
+    let named = begun.filter { $0.action?.kind == "membership" }.flatMap(\.hosts)
+    return changed.isSubset(of: named)
+      || begun.contains { $0.action?.runsCommands == true && now <= ($0.until ?? now) + noticeTime }
   }
 }

@@ -9,6 +9,7 @@ struct RedundancyCheck {
   private typealias Loss = ArraySlice<GroupState>
 
   private let clients: ClientMeasures
+  private let memberships: [GroupRecord.Membership]
   private let losses: [Loss]
   /// The nodes that can become voters. A real server that was removed may be unable to rejoin.
   private let candidates: [NodeID]
@@ -17,8 +18,9 @@ struct RedundancyCheck {
   /// The zone of each node that has one. Never iterated.
   private var zones: [NodeID: String] = [:]
 
-  init(_ clients: ClientMeasures, _ plan: GroupPlan, _ states: [GroupState]) {
+  init(_ clients: ClientMeasures, _ plan: GroupPlan, _ record: GroupRecord?, _ states: [GroupState]) {
     self.clients = clients
+    memberships = record?.memberships ?? []
     losses = states.stretches(where: {
       $0.times.upperBound > clients.recording.readyAt && $0.intactVoters.count < $0.size
     })
@@ -71,7 +73,7 @@ struct RedundancyCheck {
       Finding(name: "heals", outcome: outcome, detail: detail)
     }
     let faults = clients.recording.faults.flatMap(\.occurrences).filter { kinds.contains($0.action?.kind ?? "") }
-    let caused = losses.filter { loss in faults.contains { $0.overlaps(loss.times) } }
+    let caused = losses.filter { loss in faults.contains { $0.mayHaveCaused(loss) } }
     if let miss = miss(among: caused, bound) { return found(.violated, miss) }
     if let open = caused.first(where: isOpen) {
       return found(
@@ -81,7 +83,7 @@ struct RedundancyCheck {
     let repaired = caused.filter { loss in !faults.contains { $0.until == loss.times.upperBound } }
     for kind in kinds {
       let own = faults.filter { $0.action?.kind == kind }
-      if repaired.contains(where: { loss in own.contains { $0.overlaps(loss.times) } }) { continue }
+      if repaired.contains(where: { loss in own.contains { $0.mayHaveCaused(loss) } }) { continue }
       return found(.inconclusive, "not checked: no '\(kind)' disabled a voter for long enough to need a repair")
     }
     return found(.passed, success(of: repaired, bound))
@@ -89,12 +91,15 @@ struct RedundancyCheck {
 
   private func isOpen(_ loss: Loss) -> Bool { loss.times.upperBound == clients.end }
 
-  /// Returns the periods in which a repair was possible, and in which no fault began or ended.
+  /// Returns the periods in which a repair was possible, and in which no fault on a participant began or ended.
   private func chances(in loss: Loss) -> [Loss] {
-    Array(loss).stretches {
+    let earlier = memberships.filter { $0.atNS < loss.times.lowerBound.nanoseconds }.suffix(1)
+    let during = memberships.filter { loss.times.contains(Instant(nanoseconds: $0.atNS)) }
+    let learners = clients.scenario.nodes(named: (Array(earlier) + during).flatMap(\.learners))
+    return Array(loss).stretches {
       spare(in: $0) != nil
     } restartingAt: {
-      $0.beginsWithFaultChange(including: candidates + managers)
+      $0.beginsWithFaultChange(including: learners + managers)
     }
   }
 
@@ -138,7 +143,10 @@ struct RedundancyCheck {
 }
 
 extension FaultRecord.Occurrence {
-  fileprivate func overlaps(_ times: Range<Instant>) -> Bool {
-    from < times.upperBound && times.lowerBound <= until ?? .never
+  fileprivate func mayHaveCaused(_ loss: ArraySlice<GroupState>) -> Bool {
+    guard from < loss.times.upperBound, loss.times.lowerBound <= until ?? .never else { return false }
+    guard action?.fault is any HostFault else { return true }
+    return loss.contains { state in hosts.contains { state.voters.contains($0) && !state.intactVoters.contains($0) }
+    }
   }
 }

@@ -11,7 +11,7 @@ struct FollowerView: Sendable {
   private(set) var acknowledged: LogIndex = 0
   /// The highest index that the follower can have: the leader's last index at its election, or the highest index
   /// sent to the follower since then.
-  private(set) var highestSent: LogIndex
+  var highestSent: LogIndex
   /// The highest index covered by the most recent message to the follower. Nil before the first message and after
   /// the follower loses data.
   private(set) var lastSentIndex: LogIndex?
@@ -177,6 +177,8 @@ extension RaftChecker {
     // Skip the empty heartbeats that a leader sends to a follower whose wire version may be too old for the
     // messages it needs.
     if entries == 0, request.commit == 0, version < .newest {
+      // Raft counts the entries that the heartbeat replaced as sent.
+      conversations[step.process].followers[peer].highestSent = safety.views[step.process].log.count
       return conversations[step.process].followers[peer].recordSent(heartbeatOfRound: request.round)
     }
     let known = conversations[step.process].followers[peer]

@@ -50,6 +50,9 @@ extension RaftSettings {
       if let begin = fields.optional("initial_state"), let leader = begin.inner("leader") {
         try raft.begin.validateLeader(leader, raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) })
       }
+      if raft.heals, !raft.wireVersion.hasMembership, let version = fields.optional("wire_version") {
+        throw version.mismatch(expected: "at least 4, because 'healing' needs membership changes")
+      }
       raft.randomizesSnapshots = raft.randomizes && fields.optional("snapshots") == nil
       guard raft.randomizes, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
       throw ScenarioError(
@@ -182,7 +185,10 @@ extension RaftSettings {
 
   private var heals: Bool {
     get { healing != nil }
-    set { healing = newValue ? healing ?? ClusterHealingSettings() : nil }
+    set {
+      healing = newValue ? healing ?? ClusterHealingSettings() : nil
+      healing?.rebuildsOnlyLostData = true
+    }
   }
 
   private var takesSnapshots: Bool {
