@@ -88,7 +88,8 @@ def combine(directory, module):
             variants[path][patch.stem] = text
     for path, texts in variants.items():
         (directory / path).write_text(
-            f"import Faultline{module}\n" * (f"Protocols/{module}/" not in path) + combined((ROOT / path).read_text(), texts)
+            f"import Faultline{module}\n" * (f"Protocols/{module}/" not in path)
+            + combined((ROOT / path).read_text(), texts)
         )
     (directory / f"Sources/Protocols/{module}/PlantedDefect.swift").write_text(SELECTOR)
 

@@ -109,7 +109,8 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
       Definition(
         "raft.leadership_transfer", host: "raft.successor",
         "A leadership transfer. Ends when the leader steps down or gives up.")
-    case .forward: Definition("mesh.message_forward", kind: .server, "A node forwards a request or a healing message.")
+    case .forward:
+      Definition("mesh.message_forward", kind: .server, "A node forwards a request or a healing message.")
     case .serve: Definition("mesh.serve", kind: .server, "The owner of a key serves another node's request.")
     case .cycle:
       Definition(

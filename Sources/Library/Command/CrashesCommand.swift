@@ -178,7 +178,8 @@ struct CrashesCommand: AsyncParsableCommand {
     }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let missing = trials.count - done.count
-    let rest = missing == 0 ? "" : failFast ? "; \(missing) were not run" : "; the other shards have \(missing) more"
+    let rest =
+      missing == 0 ? "" : failFast ? "; \(missing) were not run" : "; the other shards have \(missing) more"
     try Terminal.print(
       "Of \(HumanFormat.count(UInt64(done.count), "trial")), \(verdicts.inWords.map(\.words).joined(separator: ", "))\(rest).\n"
     )

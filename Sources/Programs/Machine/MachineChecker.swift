@@ -93,7 +93,7 @@ package struct MachineChecker: ProgramChecker {
   /// Reports a member whose server has exited although it was not removed.
   private mutating func checkExits(at now: Instant, isAtEnd: Bool) {
     guard let membership = host?.lifecycle.membership else { return }
-    membership.now = now
+    membership.advance(to: now)
     if let exit = membership.takeUnexplainedExit(isAtEnd: isAtEnd) { record(exit.failure, of: exit.node, at: now) }
   }
 

@@ -31,7 +31,9 @@ enum Package {
   }
 
   static func read(_ id: String) throws -> Mutant {
-    let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? (tested.contains(id) ? "/tested" : healing.contains(id) ? "/healing" : "")
+    let kind =
+      others.first { $0.1 == id }.map { "/\($0.0)" }
+      ?? (tested.contains(id) ? "/tested" : healing.contains(id) ? "/healing" : "")
     return try #require(try MutantDirectory.read("\(directory)\(kind)", only: [id]).first)
   }
 }

@@ -19,7 +19,7 @@ final class TrueMembership {
   let candidates: [Int]
   private(set) var known = KnownMembership()
   /// The simulation time, which the checker sets. The clocks of the hosts may be wrong.
-  var now = Instant.zero
+  private(set) var now = Instant.zero
   /// Whether a reading has arrived since the checker last looked.
   var hasNewReading = false
   /// The nodes whose server did not respond to its last status request.
@@ -54,6 +54,8 @@ final class TrueMembership {
   func observeExit(of node: Int, _ failure: ProcessFailure) {
     if let member = known[node] { exits.append(PendingExit(member: member, failure: failure, at: now)) }
   }
+
+  func advance(to time: Instant) { now = time }
 
   /// Returns an exit that no removal has explained in time.
   func takeUnexplainedExit(isAtEnd: Bool) -> (node: Int, failure: ProcessFailure)? {

@@ -55,7 +55,7 @@ struct MemberProbes: Sendable {
   mutating func sentProbe(to node: NodeID) { peers[node, default: Peer()].misses += 1 }
 
   mutating func receivedReply(from node: NodeID, sentAt: Instant, at now: Instant) {
-    guard (startedAt...now).contains(sentAt), var peer = peers[node] else { return }
+    guard startedAt <= sentAt, sentAt <= now, var peer = peers[node] else { return }
     let sample = (now - sentAt).seconds
     // One delayed reply must not look like lasting slowness.
     peer.roundTrip = peer.roundTrip > 0 ? (peer.roundTrip + min(sample, 3 * peer.roundTrip)) / 2 : sample

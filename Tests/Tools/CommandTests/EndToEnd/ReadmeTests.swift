@@ -35,7 +35,8 @@ struct ReadmeTests {
 
   @Test("The scenario in the README is the one that its command runs")
   func scenario() throws {
-    let lines = try String(contentsOfFile: "\(Tool.root)/scenarios/healing/members-die.yaml", encoding: .utf8).split(separator: "\n")
+    let lines = try String(contentsOfFile: "\(Tool.root)/scenarios/healing/members-die.yaml", encoding: .utf8)
+      .split(separator: "\n")
     for line in try #require(Self.yamlBlocks.first).split(separator: "\n") { #expect(lines.contains(line)) }
   }
 
