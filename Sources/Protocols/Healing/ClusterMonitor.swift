@@ -29,6 +29,9 @@ struct ClusterMonitor: Sendable {
     return (time, history.downtime)
   }
 
+  /// Returns when the node was last seen as a voter, or the earliest instant if it never was.
+  func lastTimeAsVoter(of node: NodeID) -> Instant { histories[node]?.wasVoterAt ?? Instant(nanoseconds: .min) }
+
   /// Adds the derived sensors and the symptoms to the view of a new cycle.
   mutating func complete(_ view: inout ClusterView, _ settings: ClusterHealingSettings, at now: Instant) {
     // If this node was paused, the other members were not silent for that long.

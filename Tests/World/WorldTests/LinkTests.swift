@@ -60,8 +60,8 @@ struct LinkTests {
     #expect((harness[0].closeCount > 0) == (transport == .stream))
   }
 
-  @Test("A link fault for one kind of message does not affect other kinds", arguments: [(UInt16(1), 0), (2, 100)])
-  func kinds(_ mask: UInt16, _ arrivals: Int) {
+  @Test("A link fault for one kind of message does not affect other kinds", arguments: [(UInt32(1), 0), (2, 100)])
+  func kinds(_ mask: UInt32, _ arrivals: Int) {
     var change = LinkChange()
     change.drop = .one
     change.kinds = mask
