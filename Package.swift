@@ -76,6 +76,8 @@ func optimization(of path: String) -> [String] {
   flags += ["-Xfrontend", "-enable-single-module-llvm-emission"]
   // Otherwise the names of private functions in the profile contain the directory of the build.
   flags += ["-Xllvm", "-static-func-full-module-prefix=false"]
+  // With the default threshold, the checker is too large to be inlined into the event loop, which costs 4 %.
+  if path == "Programs/RaftKV" { flags += ["-Xllvm", "-hot-callsite-threshold=12000"] }
   #endif
   return flags
 }

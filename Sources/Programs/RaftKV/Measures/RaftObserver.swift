@@ -75,7 +75,7 @@ package struct RaftObserver: Checker {
     let get: StaticText = "get"
     let name: StaticText = "index"
     return checker.safety.countLost(
-      history.lazy.compactMap { event in
+      history.compactMap { event in
         guard event.kind == .outcome(.ok), event.name != get,
           !event.fields.contains(where: { $0.value == .text("mismatch") }),
           case .integer(let index)? = event.fields.first(where: { $0.name == name })?.value
