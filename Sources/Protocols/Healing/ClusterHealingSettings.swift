@@ -48,6 +48,12 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     }
   }
 
+  /// How long a spare must run without a restart or write error before earlier ones are forgotten. Otherwise a voter
+  /// could stay dead for the whole `countingWindow`, although the only spare works again.
+  package var probation: Nanoseconds {
+    loop.system[.silence]?.limit.map { Nanoseconds(Int64($0 * 1e9)) * 2 } ?? Self.countingWindow
+  }
+
   package func applies(_ safeguard: Safeguard) -> Bool { !disabledSafeguards.contains(safeguard) }
 
   /// Returns the settings for one run. All loops of the run share one process of an external policy.

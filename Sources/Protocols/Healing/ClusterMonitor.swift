@@ -45,6 +45,10 @@ struct ClusterMonitor: Sendable {
     view.size = settings.size
     for index in view.members.indices {
       view.members[index].zone = settings.zones[view.members[index].node]
+      let node = view.members[index].node
+      if view.members[index].role == .spare, let last = lastRestart(of: node), now - last.at > settings.probation {
+        histories[node]?.restarts = []
+      }
       track(&view.members[index], commit: commit, elapsed: observed, at: now)
       view.members[index].findSymptoms(settings.loop.system)
     }

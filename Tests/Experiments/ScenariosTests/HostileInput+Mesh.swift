@@ -191,7 +191,7 @@ extension HostileInput {
     .init(
       "remedies as a word",
       healing("{remediations: restart}"),
-      "4:82: cluster.mesh.healing.remediations: found 'restart'; expected a list of remediation actions, such as [restart, failover]"
+      "4:82: cluster.mesh.healing.remediations: found 'restart'; expected a list of remediation actions, such as [restart]"
     ),
     .init(
       "a remedy that cools down for two days",
@@ -236,14 +236,9 @@ extension HostileInput {
       section("resources: {memory: 64MiB, idle: 64MiB}\n"),
       "5:12: resources: an idle process uses 64MiB; set a higher memory limit"),
     .init(
-      "a load on nodes that use no processor",
-      section("faults: [{at: 3s, for: 1s, load: {nodes: n1, cpu: 50%}}]\n"),
-      "5:28: faults.load: nodes of 'raft-kv' use no simulated CPU time in this scenario; expected program: mesh, with 'work' for its requests"
-    ),
-    .init(
       "a load on a mesh whose requests take nothing",
       cluster("{nodes: 3, program: mesh}\nfaults: [{at: 3s, load: {nodes: n1, cpu: 50%}}]"),
-      "5:19: faults.load: nodes of 'mesh' use no simulated CPU time in this scenario; expected program: mesh, with 'work' for its requests"
+      "5:19: faults.load: nodes of 'mesh' use no simulated CPU time in this scenario; expected program: raft-kv or mesh, with 'work' for its requests"
     ),
     .init(
       "a load as a word",
@@ -278,11 +273,6 @@ extension HostileInput {
       "an unknown owner of a load",
       loaded("{load: {nodes: n1, cpu: 50%, of: hst}}"),
       "5:60: faults.load.of: found 'hst'; expected process or host; did you mean 'host'?"),
-    .init(
-      "a leak on nodes that use no memory",
-      section("faults: [{at: 3s, for: 1s, leak: {nodes: n1, rate: 1MB/s}}]\n"),
-      "5:28: faults.leak: nodes of 'raft-kv' use no simulated CPU time in this scenario; expected program: mesh, with 'work' for its requests"
-    ),
     .init(
       "a leak where nothing ends the process",
       working("faults: [{at: 3s, for: 1s, leak: {nodes: n1, rate: 1MB/s}}]"),

@@ -112,6 +112,20 @@ struct ClusterHealerTests {
     #expect(cluster.steps == Self.replacement)
   }
 
+  @Test("A spare that was in a crash loop is used once it has been stable for a while")
+  func probation() {
+    var cluster = ModelCluster(spares: 1)
+    cluster.down = [2]
+    for incarnation: UInt64 in 0...5 {
+      cluster.incarnations[3] = incarnation
+      cluster.run(seconds: 1)
+    }
+    cluster.run(seconds: 25)
+    #expect(!cluster.steps.contains("add n4"))
+    cluster.run(seconds: 15)
+    #expect(Array(cluster.steps.suffix(3)) == Self.replacement)
+  }
+
   @Test("A symptom that all voters share replaces nobody")
   func commonCause() {
     var cluster = ModelCluster()

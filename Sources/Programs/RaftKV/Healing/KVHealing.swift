@@ -89,6 +89,7 @@ package struct KVHealing: Sendable {
     // A decision that this server proposed in an earlier term may have been overwritten.
     if exchange(&term, with: raft.term) != raft.term, raft.role == .leader { healer.finished(.failed, at: now) }
     probes.own[.syncTime] = syncTime.seconds
+    probes.forgetWriteErrors(ofSparesQuietSince: now - healer.settings.value.probation)
     probes.beginCycle(raft.configuration, identities, at: now)
     measure(raft, &effects)
     continueRebuild(raft, at: now, &effects)

@@ -66,6 +66,11 @@ struct MemberProbes: Sendable {
 
   mutating func recordWriteError(of node: NodeID, at now: Instant) { peers[node]?.writeErrors.append(now) }
 
+  /// Forgets the write errors of the spares that have had none since `time`.
+  mutating func forgetWriteErrors(ofSparesQuietSince time: Instant) {
+    for node in spares where peers[node]?.writeErrors.last ?? time < time { peers[node]?.writeErrors = [] }
+  }
+
   /// Evaluates the replies and reports that arrived since the last cycle.
   mutating func beginCycle(_ configuration: Configuration, _ identities: MemberIdentities, at now: Instant) {
     var roundTrips: [Double] = []
