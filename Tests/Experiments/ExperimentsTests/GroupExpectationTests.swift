@@ -87,6 +87,13 @@ struct GroupExpectationTests {
     #expect(try Self.run(scenario).verdict == .inconclusive)
   }
 
+  @Test("A crash loop is detected even if each process lives for only one cycle")
+  func shortLivedProcesses() throws {
+    var scenario = try Repository.read("healing/incidents/crash-loop.yaml")
+    scenario.seed = 4
+    #expect(Self.value(.replacements, try Self.run(scenario)) == 1)
+  }
+
   @Test("A spare with an old wire version violates no invariant")
   func oldSpare() throws {
     let scenario = try Self.scenario(

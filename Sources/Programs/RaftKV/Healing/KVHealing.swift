@@ -161,7 +161,10 @@ package struct KVHealing: Sendable {
     case .probe(let sentAt, let observations):
       probes.merge(observations)
       if !isCycling { start(raft, &context, &effects) }
-      let report = isCycling ? Observations() : measure(raft, &effects)
+      // After a restart, the logical clock begins again, so the report of the previous process can hide the new ones.
+      let published = probes.observations[UInt64(raft.id.rawValue)] ?? probes.own
+      let isCurrent = isCycling && published.incarnation == probes.own.incarnation
+      let report = isCurrent ? Observations() : measure(raft, &effects)
       effects.send(KVMessage(.probeReply(sentAt: sentAt, report)), to: sender)
       if !raft.members.contains(sender.host), isMember(raft) { sendVoters(raft, to: sender, &effects) }
     case .probeReply(let sentAt, let observations):
