@@ -61,7 +61,7 @@ final class ReportedVerifier: ServiceVerifier {
 
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool { true }
 
-  func probeServers() {}
+  func repeatProbes(at now: Instant) {}
 
   private func isAwaited(_ subject: ServiceLedger.Subject, _ context: SettleContext) -> Bool {
     if let name = subject.server, let node = hosts.firstIndex(where: { $0.name == name }),

@@ -106,7 +106,7 @@ final class RunPhases {
       guard simulation.now >= end else { return nil }
       context.schedule = context.schedule.restarted(at: simulation.now)
       repeatChecks(on: context.nodes, &simulation)
-      verifier?.probeServers()
+      verifier?.repeatProbes(at: simulation.now)
       return .confirming(context)
     case .confirming(let context):
       backOffRestarts(&simulation, context.schedule)

@@ -8,8 +8,8 @@ import FaultlineWorkloads
 protocol ServiceVerifier: AnyObject {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
-  /// Queues a probe for each server, so that subsequent calls to `verify` check that it still responds.
-  func probeServers()
+  /// Makes subsequent calls to `verify` check that each server and each kind of operation still works.
+  func repeatProbes(at now: Instant)
 }
 
 /// The verifier for generated workloads. It probes each server, reads all data through each server, and then probes
@@ -69,10 +69,19 @@ final class WorkloadVerifier: ServiceVerifier {
     return queue.advance(&simulation, context.schedule)
   }
 
-  func probeServers() {
+  private func probeServers() {
     // A test is expensive and fails until the nodes recover, so it runs in the verify phase, and only if none has
     // passed.
     if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
+  }
+
+  func repeatProbes(at now: Instant) {
+    probeServers()
+    // An earlier probe may still hold the lock.
+    guard !(workload is TestRuns), !workload.probedFunctions.contains(.acquire) else { return }
+    let kinds = ledger.unproven(since: now).filter { if case .key = $0 { false } else { ledger[$0].hasWorked } }
+    queue.append(kinds.compactMap { probe(for: $0, since: now) })
+    stage = .probingWrites
   }
 
   private func planReads() {

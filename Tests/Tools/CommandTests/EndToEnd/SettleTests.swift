@@ -30,6 +30,13 @@ struct SettleTests {
     for phrase in words { #expect(result.text.contains(phrase), sourceLocation: location) }
   }
 
+  @Test("A server that stops accepting writes seconds after its restart does not pass")
+  func lateWriteFailure() throws {
+    let cluster = Self.cluster(onRestart: "(sleep 4; redis-cli config set min-replicas-to-write 1) & :")
+    let workspace = try Workspace(cluster, Self.workload, Self.crash)
+    expect(try workspace.run("duration=4s", "settle.within=10s"), exits: 1, saying: "no `put` succeeded")
+  }
+
   @Test("A run waits minutes for a slow recovery, unless the scenario sets a lower limit")
   func slowRecovery() throws {
     let workspace = try Workspace(Self.cluster(onRestart: "sleep 200"), Self.workload, Self.crash)
