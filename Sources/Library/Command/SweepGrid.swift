@@ -6,6 +6,7 @@ import FaultlineReports
 import FaultlineResults
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineSystem
 import Foundation
 
 /// The parameter grid of a sweep, with one point per scenario and combination of settings. All scenarios are loaded
@@ -92,11 +93,13 @@ struct SweepGrid {
     scenario.sweep?.seeds = nil
     if scenario.sweep?.variations.isEmpty == true { scenario.sweep = nil }
     let text = ScenarioWriter.yaml(scenario)
+    // The paths of an untrusted `sweep.vary` are already relative to the working directory.
+    let isTrusted = (scenario.cluster.program.settings as? any SandboxedSettings)?.privileges == nil
     var planned: [PlannedSet.Point] = []
     for (number, (point, pointText)) in zip(grid, texts.isEmpty ? [text] : texts).enumerated() {
+      let varied = point.map { isTrusted ? $0.argument(forScenarioAt: file.path, point: pointText) : $0.text }
       let arguments =
-        ["run", file.path]
-        + (settings.filter { !$0.hasPrefix("sweep=") } + point.map(\.text)).flatMap { ["--set", $0] }
+        ["run", file.path] + (settings.filter { !$0.hasPrefix("sweep=") } + varied).flatMap { ["--set", $0] }
       planned.append(
         PlannedSet.Point(
           settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(arguments)))

@@ -39,6 +39,25 @@ struct SweepTests {
     }
   }
 
+  @Test("The replay command finds a varied file that lies next to a scenario in another directory")
+  func variedPath() throws {
+    let scenario = """
+      faultline: 1
+      name: varied
+      duration: 10s
+      cluster: {nodes: 4, raft: {voters: [n1, n2, n3], healing: {thresholds: {silence: 1s}}}}
+      faults: [{at: 1s, crash: n3}]
+      sweep: {vary: {cluster.raft.healing.policy: [{command: [sh, planner.sh]}]}}
+      """
+    try Tool.within { (directory: String) throws -> Void in
+      try FileManager.default.createDirectory(atPath: "\(directory)/inner", withIntermediateDirectories: true)
+      try scenario.write(toFile: "\(directory)/inner/varied.yaml", atomically: true, encoding: .utf8)
+      try "exit 7".write(toFile: "\(directory)/inner/planner.sh", atomically: true, encoding: .utf8)
+      let sweep = try Tool.run(["sweep", "inner/varied.yaml", "--out", "out", "--no-report"], in: directory)
+      #expect(sweep.text.contains("policy={command: [sh, inner/planner.sh]}"), "\(sweep.text)")
+    }
+  }
+
   @Test("Merging shards in any order gives the same results as the whole sweep")
   func shards() throws {
     try SweepFixture.within { (directory: String) throws -> Void in
