@@ -96,15 +96,6 @@ package struct Healing: Sendable {
   /// The time at which this node became leader of the coordinator group; nil if it is not the leader.
   var leadsSince: Instant?
 
-  /// Whether this node is responsible for handling dead members. A new leader waits before it takes on this role:
-  /// if it was recently partitioned, it may wrongly consider some members dead, and they need time to show that
-  /// they are alive.
-  ///
-  /// - Parameter gracePeriod: how long a new leader waits.
-  func decides(at now: Instant, gracePeriod: Nanoseconds) -> Bool {
-    leadsSince.map { now - $0 >= gracePeriod } ?? false
-  }
-
   // Outside of this type, an optional chain through `coordinators` copies the whole value.
   var hasReplica: Bool { coordinators != nil }
   var hasPendingCoordinatorActions: Bool { coordinators?.value.hasPendingActions ?? false }

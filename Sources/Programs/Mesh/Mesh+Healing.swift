@@ -146,13 +146,17 @@ extension Mesh {
     healing.turn(at: now, loopContext(at: now))
   }
 
+  /// Whether this node is responsible for handling dead members. A new leader waits before it takes on this role:
+  /// if it was recently partitioned, it may wrongly consider some members dead, and they need time to show that
+  /// they are alive.
+  @inline(never)
   private func decides(at now: Instant) -> Bool {
+    guard let leadsSince = healing.leadsSince else { return false }
     let membership = settings.value.membership
     // The grace period is capped at one day, and is zero if dead members are never contacted again.
     let (gracePeriod, isLong) = membership.period.count.multipliedReportingOverflow(
       by: Int64(membership.deadContactInterval) * 2)
-    return healing.decides(
-      at: now, gracePeriod: isLong ? .seconds(86_400) : min(Nanoseconds(gracePeriod), .seconds(86_400)))
+    return now - leadsSince >= (isLong ? .seconds(86_400) : min(Nanoseconds(gracePeriod), .seconds(86_400)))
   }
 
   func loopContext(at now: Instant) -> LoopContext {

@@ -59,7 +59,9 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     guard let reading = monitor.observe(sample, shared.value.detector) else { return }
     hasNewReadings = true
     let analysisContext = analysisContext(at: sample.at)
-    if analyzer.check(reading, shared.value, analysisContext) { monitor.learn(sample.series) }
+    // While `self` is being mutated, the settings would be copied out of a stored box, but not out of a local one.
+    let settings = shared
+    if analyzer.check(reading, settings.value, analysisContext) { monitor.learn(sample.series) }
   }
 
   /// Removes a series that is no longer measured because its link or peer is gone.

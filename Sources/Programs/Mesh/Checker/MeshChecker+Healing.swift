@@ -48,11 +48,13 @@ struct HealingView: Sendable {
   }
 }
 
-// Optional chaining would copy the whole `Healing`.
+// Inlined into a mutating method of the checker, each of these would copy the whole `Healing`.
 extension Mesh {
-  fileprivate var reports: [(report: Report, node: NodeID)] { healing.reports }
-  fileprivate var policyFailure: String? { healing.policyFailure }
-  fileprivate var experienceVersion: VersionVector { healing.experienceReplica.sharedExperience.known }
+  @inline(never) fileprivate var reports: [(report: Report, node: NodeID)] { healing.reports }
+  @inline(never) fileprivate var policyFailure: String? { healing.policyFailure }
+  @inline(never) fileprivate var experienceVersion: VersionVector {
+    healing.experienceReplica.sharedExperience.known
+  }
 }
 
 extension MeshChecker {
@@ -93,6 +95,7 @@ extension MeshChecker {
   }
 
   /// Records the control loop reports of this step and any change to the node's shared experience.
+  @inline(never)
   mutating func recordHealing(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
     if !healing.isOn { requests.learner = program.settings.value.healing?.loop.policy.base as? ExternalPolicy }
     healing.isOn = true
