@@ -5,6 +5,7 @@ struct ClusterHealth {
   private let impairments: [Impairment]
   private var ofHosts: [NodeID: Set<Impairment.Kind>] = [:]
   private var ofLinks: [Impairment] = []
+  private(set) var crashLooping: Set<NodeID> = []
   /// Whether an operator runs a command, whose effect is unknown.
   private(set) var isUnderMaintenance = false
 
@@ -12,6 +13,7 @@ struct ClusterHealth {
     self.impairments = impairments
     for impairment in impairments {
       switch impairment.target {
+      case .host(let host) where impairment.kind == .crashLooping: crashLooping.insert(host)
       case .host(let host): ofHosts[host, default: []].insert(impairment.kind)
       case .links, .pair: ofLinks.append(impairment)
       case .cluster: isUnderMaintenance = true
@@ -89,7 +91,9 @@ struct GroupState {
     contacts = found + outsiders
   }
 
-  var intactVoters: [NodeID] { voters.filter { !health.isLost($0, to: voters) } }
+  var intactVoters: [NodeID] {
+    voters.filter { !health.isLost($0, to: voters) && !health.crashLooping.contains($0) }
+  }
 
   /// Returns whether a fault on the members or on `others` begins or ends with the start of this period.
   func beginsWithFaultChange(including others: [NodeID]) -> Bool {

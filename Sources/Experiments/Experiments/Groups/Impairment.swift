@@ -21,6 +21,8 @@ struct Impairment {
     case degraded
     /// The node is down because of the program or its loop, which excuses no outage.
     case stopped
+    /// The node's process keeps exiting, so it provides no redundancy even while it runs.
+    case crashLooping
   }
 
   let target: Target
@@ -45,6 +47,9 @@ struct Impairment {
 struct ImpairmentCollector {
   /// The longest interval between TCP retransmissions, and between connection attempts.
   private static let maxBackoff = Nanoseconds.seconds(120)
+  /// A process is in a crash loop if it exits this many times, and runs for less than `minStableTime` in between.
+  private static let exitsInCrashLoop = 3
+  private static let minStableTime = Nanoseconds.seconds(5)
 
   let clients: ClientMeasures
   let plan: GroupPlan
@@ -59,7 +64,8 @@ struct ImpairmentCollector {
       Impairment(target: .pair($0.hosts), kind: .failed, times: $0.from..<$0.until)
     }
     let injected = ofActiveFaults + ofPastFaults + absences + rejections
-    return (injected + downtimes(after: injected)).sorted { $0.times.lowerBound < $1.times.lowerBound }
+    let all = injected + downtimes(after: injected) + crashLoops(besides: injected)
+    return all.sorted { $0.times.lowerBound < $1.times.lowerBound }
   }
 
   /// Returns the periods in which consecutive phases have the same item.
@@ -137,14 +143,14 @@ struct ImpairmentCollector {
       guard let action = fault.action else { return [] }
       return fault.hosts.compactMap { host in
         let end: Instant
-        if action.losesData, !plan.reportsDataLoss {
+        if action.losesData, !plan.reportsDataLoss, !(action.fault is Wipe) || mayBeMember(host, at: fault.from) {
           end = nextPromotion(of: host, after: fault.from)
         } else if suspendsServer(action) {
           // The next signal may resume the server.
           let next = all.filter {
             $0.from > fault.from && $0.action?.kind == action.kind && $0.hosts.contains(host)
           }
-          end = next.map(\.from).min() ?? .never
+          end = (next.map(\.from) + [nextResponse(of: host, after: fault.from)]).min() ?? .never
         } else if action.isInstant || action.fault is any Action {
           end = fault.from + Nanoseconds(1)
         } else {
@@ -160,6 +166,22 @@ struct ImpairmentCollector {
     return action.fault.written(ScenarioReader.faultContext(of: clients.scenario)).contains {
       $0.value.contains("STOP")
     }
+  }
+
+  /// Returns whether the host is a voter or a learner, or the members are unknown.
+  private func mayBeMember(_ host: NodeID, at time: Instant) -> Bool {
+    guard let membership = record?.memberships.last(where: { $0.atNS <= time.nanoseconds }) else { return true }
+    let members = membership.voters + membership.outgoing + membership.learners
+    return members.contains(clients.recording.processes[host.index])
+  }
+
+  /// Returns when an unresponsive server responds again, for example because the loop has restarted it.
+  private func nextResponse(of host: NodeID, after time: Instant) -> Instant {
+    let name = clients.recording.processes[host.index]
+    let change = record?.conditions.first {
+      $0.node == name && $0.condition == .intact && $0.atNS > time.nanoseconds
+    }
+    return change.map { Instant(nanoseconds: $0.atNS) } ?? .never
   }
 
   private func nextPromotion(of host: NodeID, after time: Instant) -> Instant {
@@ -198,6 +220,29 @@ struct ImpairmentCollector {
       }
     }
     return found
+  }
+
+  /// Returns the periods from the second exit of a crash loop to its last restart. Injected crashes are not exits.
+  private func crashLoops(besides injected: [Impairment]) -> [Impairment] {
+    var series: [(host: NodeID, downtimes: [Range<Instant>])] = []
+    for (host, times) in periods(of: \.down) {
+      let isInjected = injected.contains {
+        $0.target == .host(host) && $0.kind == .failed && $0.times.contains(times.lowerBound)
+      }
+      guard !isInjected else { continue }
+      if let last = series.lastIndex(where: { $0.host == host }),
+        let restart = series[last].downtimes.last?.upperBound,
+        times.lowerBound - restart < Self.minStableTime
+      {
+        series[last].downtimes.append(times)
+      } else {
+        series.append((host, [times]))
+      }
+    }
+    return series.filter { $0.downtimes.count >= Self.exitsInCrashLoop }.map { host, downtimes in
+      let times = downtimes[1].lowerBound..<downtimes[downtimes.count - 1].upperBound
+      return Impairment(target: .host(host), kind: .crashLooping, times: times)
+    }
   }
 }
 

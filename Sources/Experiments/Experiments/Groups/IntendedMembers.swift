@@ -57,9 +57,11 @@ struct IntendedMembers {
       let begun = waiting.prefix { $0.times.lowerBound <= start }
       waiting.removeFirst(begun.count)
       let changes = (active.filter { $0.times.upperBound <= start } + begun).filter { change in
-        // Nothing changes for a host that stays failed, even if its process keeps exiting.
-        change.kind != .stopped
-          && !active.contains { $0.target == change.target && $0.kind == .failed && $0.times.upperBound > start }
+        // Nothing changes for a host that stays failed or in a crash loop, even if its process keeps exiting.
+        let staysLost = active.contains {
+          $0.target == change.target && [.failed, .crashLooping].contains($0.kind) && $0.times.upperBound > start
+        }
+        return [.failed, .degraded].contains(change.kind) && !staysLost
       }
       active = (active + begun).filter { $0.times.upperBound > start }
       let health = ClusterHealth(active)
@@ -121,7 +123,22 @@ struct IntendedMembers {
     let begun = clients.recording.faults.flatMap(\.occurrences).filter { $0.from <= now }
     // A Raft group may complete a requested change at any later time.
     let named = begun.filter { $0.action?.kind == "membership" }.flatMap(\.hosts)
-    return changed.isSubset(of: named)
-      || begun.contains { $0.action?.runsCommands == true && now <= ($0.until ?? now) + noticeTime }
+    guard !changed.isSubset(of: named) else { return true }
+    let commands = begun.filter { $0.action?.runsCommands == true && now <= ($0.until ?? now) + noticeTime }
+    guard let first = commands.map(\.from).min() else { return false }
+    return !changed.contains { voters.contains($0) && mayBeEvicted($0, before: first, at: now) }
+  }
+
+  /// Returns whether a loop or a manager had a reason to remove a voter. A command that happens to run at the same time
+  /// must not excuse that removal.
+  private func mayBeEvicted(_ voter: NodeID, before command: Instant, at now: Instant) -> Bool {
+    let name = clients.recording.processes[voter.index]
+    if record?.incidents.contains(where: { $0.subject == name && $0.atNS <= now.nanoseconds }) == true {
+      return true
+    }
+    let hasManager =
+      plan.loop != nil || clients.scenario.cluster.nodes.count > Set(plan.members + plan.spares).count
+    let earlier = impairments.filter { $0.times.lowerBound < command && $0.times.contains(now) }
+    return hasManager && ClusterHealth(earlier).isLost(voter, to: voters)
   }
 }

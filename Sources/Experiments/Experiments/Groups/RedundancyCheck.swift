@@ -60,8 +60,15 @@ struct RedundancyCheck {
       return found(.inconclusive, "\(describe(chance)); then \(what), before the time limit")
     }
     let repaired = losses.filter { loss in !undecided.contains { $0.times == loss.times } }
+    if !hasRandomFaults, let loss = repaired.first(where: { endsWithFault($0) && repairableTime(of: $0) > bound }) {
+      return found(
+        .inconclusive,
+        "voters were missing \(loss.times.text), until the fault ended, but other faults kept restarting the time limit"
+      )
+    }
     let unrepaired = "the loss \((undecided.last ?? last).times.text), for lack of a majority or a usable spare"
-    guard !repaired.isEmpty else {
+    // A voter that returns by itself is no evidence that the group can repair a permanent loss.
+    guard !repaired.isEmpty, hasRandomFaults || undecided.isEmpty || !repaired.allSatisfy(endsWithFault) else {
       return found(hasRandomFaults ? .passed : .inconclusive, "not checked: \(unrepaired)")
     }
     return found(.passed, success(of: repaired, bound) + (undecided.isEmpty ? "" : "; not checked: \(unrepaired)"))
@@ -90,6 +97,14 @@ struct RedundancyCheck {
   }
 
   private func isOpen(_ loss: Loss) -> Bool { loss.times.upperBound == clients.end }
+
+  private func endsWithFault(_ loss: Loss) -> Bool {
+    clients.recording.faults.flatMap(\.occurrences).contains { $0.until == loss.times.upperBound }
+  }
+
+  private func repairableTime(of loss: Loss) -> Nanoseconds {
+    chances(in: loss).reduce(.zero) { $0 + $1.times.length }
+  }
 
   /// Returns the periods in which a repair was possible, and in which no fault on a participant began or ended.
   private func chances(in loss: Loss) -> [Loss] {
