@@ -133,6 +133,12 @@ package final class ChildProcess {
     }
   }
 
+  /// Whether some of the bytes that were sent are still waiting for the child to read them.
+  package var hasUnreadInput: Bool {
+    var count: Int32 = 0
+    return !outgoing.isEmpty || ioctl(input, UInt(FIONREAD), &count) == 0 && count > 0
+  }
+
   /// Closes the child's standard input, so that the child reads EOF.
   package func closeInput() { close(exchange(&input, with: -1)) }
 

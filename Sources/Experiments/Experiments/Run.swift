@@ -211,14 +211,17 @@ package struct Run: Sendable {
       scenario, recording, besides: processes?.monitoringReads ?? [], settling: processes?.settling,
       until: simulation.now)
     let liveness = LivenessEvaluator(self, clients, processes, interrupted: simulation.interruptedActions)
-    let observed = simulation.violations(
-      besides: (checker.violations + evaluation.violations).sorted { $0.at < $1.at })
+    let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
+    var found = checker.violations + evaluation.violations
+    if isComplete, isReplayable, let violation = checker.checkUnusedPolicy(programs, at: simulation.now) {
+      found.append(violation)
+    }
+    let observed = simulation.violations(besides: found.sorted { $0.at < $1.at })
     let (violations, downgraded) = liveness.downgrade(observed)
     var linearizability: Linearizability.Verdict?
     if let budget = scenario.searchBudget, let model = scenario.workload?.operations.base.model {
       linearizability = Linearizability(model, budget: budget).check(evaluation.history)
     }
-    let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     let own = checker.marks(programs, recording.history)
     var marks = scenario.cluster.program.kind.marks(operations: scenario.operationWindow != nil).map {
       MarkCount(name: $0.name, count: $0.count?(recording) ?? own[$0] ?? 0)

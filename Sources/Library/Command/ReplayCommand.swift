@@ -96,7 +96,10 @@ struct ReplayCommand: AsyncParsableCommand {
     guard !directory.scenario.cluster.program.kind.usesRealProcesses else {
       return errorOfRealProcesses(directory, from: from)
     }
-    let other = Version.isExact ? "" : "; another build of version \(Version.current) may have recorded it"
+    var other = Version.isExact ? "" : "; another build of version \(Version.current) may have recorded it"
+    if directory.scenario.cluster.program.startsProcesses {
+      other += "; the external policy has changed since then, or is not deterministic"
+    }
     return CommandError(
       ExitCode(Verdict.nondeterminism.exitCode),
       "\(directory.path): the run diverged from its tape \(from); "

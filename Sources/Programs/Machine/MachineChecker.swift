@@ -169,6 +169,10 @@ package struct MachineChecker: ProgramChecker {
       "\(name) never started its server, because its setup command was still running when the run ended")
   }
 
+  package func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation? {
+    host?.lifecycle.healing?.settings.healer.externalPolicy?.violationIfUnused(at: end)
+  }
+
   package static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64)
     -> StopReason
   {

@@ -99,15 +99,9 @@ extension HealingSettings {
         "How anomalies are detected: `threshold` uses only thresholds, and `ewma` and `cusum` add a control chart."
       )
       .page("reference/healing.md#detectors")
-      Key(
-        "policy", .policy(among: PolicyCatalog.all + [.oracle]),
-        "The remediation policy: `none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, or an external program.",
-        get: { ($0.loop.policy, $0.command) },
-        set: { healing, value in
-          healing.loop.policy = value.policy
-          healing.command = value.command
-        }
-      ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
+      Key<HealingSettings>.policy(
+        among: PolicyCatalog.all + [.oracle],
+        documented: "`none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`", \.loop.policy, \.command)
       Key(
         "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
         "The virtual time that each policy decision takes. Does not apply to `none` and `rules`.")

@@ -67,6 +67,8 @@ public struct ClusterView: Hashable, Sendable {
   /// Whether a quorum also requires a leader. A loop outside of the cluster has no other evidence that the voters
   /// reach each other.
   package var needsLeader = false
+  /// Whether `rebuild` can erase a node's data. Otherwise it only restores a node that has already lost its data.
+  package var canWipeNodes = false
 
   package init(members: [Member], leader: NodeID?) {
     self.members = members

@@ -16,8 +16,6 @@ package struct ClusterHealingSettings: Hashable, Sendable {
   package var disabledSafeguards: [Safeguard] = []
   /// Whether a dead voter is removed before its replacement is added, because the system rejects the other order.
   package var removesFirst = false
-  /// Whether `rebuild` cannot wipe a node, and only restores one whose disk is already empty.
-  package var rebuildsOnlyLostData = false
 
   /// The configured number of voters. Set by `prepared`.
   package private(set) var size = 0
@@ -53,6 +51,9 @@ package struct ClusterHealingSettings: Hashable, Sendable {
   package var probation: Nanoseconds {
     loop.system[.silence]?.limit.map { Nanoseconds(Int64($0 * 1e9)) * 2 } ?? Self.countingWindow
   }
+
+  /// The process that `prepared` has made the policy; nil for an included or Swift policy.
+  package var externalPolicy: ExternalPolicy? { loop.policy.base as? ExternalPolicy }
 
   package func applies(_ safeguard: Safeguard) -> Bool { !disabledSafeguards.contains(safeguard) }
 
@@ -95,15 +96,9 @@ package struct ClusterHealingSettings: Hashable, Sendable {
       "disable_safeguards", \.disabledSafeguards, .safeguards,
       "The safety checks to skip, in order to reproduce the mistakes of other loops."
     ).page("reference/cluster-healing.md#safeguards")
-    Key(
-      "policy", .policy(among: PolicyCatalog.all.filter { $0 != .whatIf }),
-      "The remediation policy: `none`, `rules`, `guarded`, `experience`, or an external program.",
-      get: { ($0.loop.policy, $0.command) },
-      set: { healing, value in
-        healing.loop.policy = value.policy
-        healing.command = value.command
-      }
-    ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
+    Key<Self>.policy(
+      among: PolicyCatalog.all.filter { $0 != .whatIf }, documented: "`none`, `rules`, `guarded`, `experience`",
+      \.loop.policy, \.command)
     Key(
       "decision_latency", \.loop.thinkingTime, .duration(.zero ... .seconds(86_400)),
       "The virtual time that each policy decision takes, rounded up to whole cycles.")

@@ -77,7 +77,7 @@ struct Safeguards {
     case .transferLeadership where !isLeader: return "the node is not the leader"
     case .transferLeadership where successor == nil: return "no healthy voter can take over"
     case .replace where isLeader, .remove where isLeader, .rebuild where isLeader: return "the node is the leader"
-    case .rebuild where settings.rebuildsOnlyLostData && subject[.dataLoss] <= 1:
+    case .rebuild where !view.canWipeNodes && subject[.dataLoss] <= 1:
       return "the node has not lost its data"
     case .replace where subject.role != .voter: return "the node is not a voter"
     case .replace where view.voters.count > view.size: return nil

@@ -13,6 +13,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
   /// A line that the policy wrote, or the reason why it wrote none.
   package typealias Response = Result<String, PolicyError>
 
+  private static let pollSeconds = 0.002
+
   package let name: String
   /// Called with each response, so that a live node can record it.
   package var onResponse: (Response) -> Void = { _ in }
@@ -245,6 +247,36 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
       return started
     } catch {
       throw PolicyError("could not be started: \(error)")
+    }
+  }
+
+  /// Checks that a policy that was never called could have been, so that a broken program does not pass a quiet run.
+  ///
+  /// The check sends only the beginning of a line, because a correct policy may reject an invented request or the end
+  /// of its input.
+  ///
+  /// - Returns: the reason why the program does not read requests; nil if it does, or if the run has called it.
+  package func checkIfUnused() -> String? {
+    guard process == nil, recordedResponses == nil else { return nil }
+    do {
+      let process = try start()
+      defer { process.end() }
+      process.send([UInt8(ascii: " ")])
+      let deadline = ContinuousClock.now + .nanoseconds(command.timeout.count)
+      while !Interruption.isRequested {
+        // Only a program that has not read the input counts as ended, however fast it exits after reading.
+        let hasEnded = process.pollExitStatus() != nil
+        guard process.hasUnreadInput else { return nil }
+        if hasEnded { throw PolicyError(ending(of: process)) }
+        if ContinuousClock.now > deadline {
+          throw PolicyError("did not read its input within \(Units.text(command.timeout)) of real time")
+        }
+        _ = process.readLines()
+        Thread.sleep(forTimeInterval: Self.pollSeconds)
+      }
+      return nil
+    } catch {
+      return "The policy \(name) was never called, and \(error)"
     }
   }
 

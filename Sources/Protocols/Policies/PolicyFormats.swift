@@ -1,10 +1,15 @@
 import FaultlineControlLoop
 import FaultlineLanguage
 
-extension Format<(policy: Policy, command: PolicyCommand?)> {
-  /// The format of a policy: its name, or a map that describes an external program.
-  package static func policy(among policies: [Policy]) -> Format {
-    Format(
+extension Key {
+  /// Returns the `policy` key. Its value is the name of a policy, or a map that describes an external program.
+  ///
+  /// - Parameter names: the included policies, as the documentation lists them.
+  package static func policy(
+    among policies: [Policy], documented names: String, _ policy: any WritableKeyPath<Settings, Policy> & Sendable,
+    _ command: any WritableKeyPath<Settings, PolicyCommand?> & Sendable
+  ) -> Key {
+    let format = Format<(policy: Policy, command: PolicyCommand?)>(
       read: { field throws(ScenarioError) in
         if field.entries != nil { return (.guarded, try PolicyCommand.keys.read(field)) }
         let name = try field.word(of: policies.map(\.name))
@@ -12,6 +17,14 @@ extension Format<(policy: Policy, command: PolicyCommand?)> {
       },
       write: { $0.command.map(PolicyCommand.keys.format.write) ?? CanonicalYAML.word($0.policy.name) },
       schema: ["anyOf": [["enum": .words(policies.map(\.name))], PolicyCommand.keys.schema]])
+    return Key(
+      "policy", format, "The remediation policy: \(names), or an external program.",
+      get: { ($0[keyPath: policy], $0[keyPath: command]) },
+      set: { settings, value in
+        settings[keyPath: policy] = value.policy
+        settings[keyPath: command] = value.command
+      }
+    ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
   }
 }
 

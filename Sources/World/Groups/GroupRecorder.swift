@@ -2,6 +2,7 @@ import FaultlineControlLoop
 import FaultlineHealing
 import FaultlineNode
 import FaultlineOutcomes
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
@@ -137,6 +138,15 @@ package struct GroupRecorder: Sendable {
     violations.append(
       Violation(
         invariant: HealingInvariant.policyAnswers, at: now, process: node.index, detail: policyFailure + "."))
+  }
+}
+
+extension ExternalPolicy {
+  /// Returns the failure of `checkIfUnused` as a violation at the end of the run.
+  package func violationIfUnused(at end: Instant) -> Violation? {
+    checkIfUnused().map {
+      Violation(invariant: HealingInvariant.policyAnswers, at: end, process: 0, detail: $0 + ".")
+    }
   }
 }
 

@@ -49,6 +49,7 @@ package struct IncidentRecord {
     case .handedOver(let reason):
       let why =
         switch reason {
+        case .exhausted where cause == .quorumLost: "no remediation is safe without a quorum"
         case .exhausted: "all remediations are exhausted"
         case .harmful: "every remediation would be harmful"
         case .unanswered: "no advisor responded"

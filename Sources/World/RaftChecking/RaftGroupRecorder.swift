@@ -45,5 +45,4 @@ package struct RaftGroupRecorder: Sendable {
       voters: configuration.voters, outgoing: configuration.outgoing, learners: configuration.learners,
       isCommitted: isCommitted, at: now)
   }
-
 }

@@ -28,6 +28,10 @@ package protocol ProgramChecker: Checker {
     throws(Interrupted) -> HealingReport?
   /// Checks the invariants that can only be evaluated at the end of the run.
   mutating func finish(at end: Instant)
+  /// Checks that an external policy can start, if the finished run has never called it.
+  ///
+  /// - Parameter programs: the nodes at the end of the run.
+  func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation?
   /// The report on real processes; nil if the nodes are simulated.
   var processes: ProcessReport? { get }
   /// The history of the consensus group so far; nil if its members are unknown or were not recorded.
@@ -53,6 +57,7 @@ package protocol ProgramChecker: Checker {
 
 extension ProgramChecker {
   package mutating func finish(at end: Instant) {}
+  package func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation? { nil }
   package var processes: ProcessReport? { nil }
   package var group: GroupRecord? { nil }
   package var spreads: [Spread] { [] }

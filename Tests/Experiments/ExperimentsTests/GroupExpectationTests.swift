@@ -73,6 +73,26 @@ struct GroupExpectationTests {
     #expect(try Self.run(Self.scenario(Self.redundancy, faults, cluster: "nodes: 5")).verdict == .violation)
   }
 
+  @Test(
+    "A voter in a crash loop is not repaired by its restarts",
+    arguments: [("healing: {policy: none}", Verdict.violation), ("healing: {\(loop)}", .pass)])
+  func crashLoop(raft: String, verdict: Verdict) throws {
+    let scenario = try Self.scenario(Self.redundancy, "{at: 1s, disk: {nodes: n2, failure: 100%}}", raft: raft)
+    #expect(try Self.run(scenario).verdict == verdict)
+  }
+
+  @Test("Faults that keep restarting the time limit do not turn a long loss into a pass")
+  func restartedLimit() throws {
+    let faults = "{at: 1s, for: 11s, crash: n3}, {at: 5s, for: 10ms, pause: n2}, {at: 9s, for: 10ms, pause: n2}"
+    #expect(try Self.run(Self.scenario(Self.redundancy, faults)).verdict == .inconclusive)
+  }
+
+  @Test("A voter that returns by itself does not make up for a loss that could not be checked")
+  func returnIsNoRepair() throws {
+    let faults = "{at: 1s, for: 1s, crash: n2}, {at: 4s, crash: [n3, n4]}"
+    #expect(try Self.run(Self.scenario(Self.redundancy, faults)).verdict == .inconclusive)
+  }
+
   @Test("A scripted membership change does not excuse a later shrinking by the loop")
   func shrinkingAfterScript() throws {
     let faults = "{at: 500ms, membership: {learn: n4}}, {at: 1s, crash: n3}"
@@ -148,6 +168,19 @@ struct GroupExpectationTests {
     let raft = "healing: {\(Self.loop), policy: {command: [\(command)]}}"
     let result = try Self.run(Self.scenario("safety", "{at: 1s, crash: n2}", raft: raft))
     #expect(result.violations.map(\.invariant) == ["policy-answers"])
+  }
+
+  @Test(
+    "A policy that no incident calls must still start and read its input",
+    arguments: [
+      ("command: [/bin/false]", "exited with status 1"), ("command: [/bin/true]", "exited with status 0"),
+      ("command: [/bin/sleep, '60'], timeout: 100ms", "did not read its input"),
+      ("command: [/bin/sh, -c, 'read request || exit 1']", nil),
+    ] as [(String, String?)])
+  func unusedPolicy(policy: String, failure: String?) throws {
+    let raft = "healing: {\(Self.loop), policy: {\(policy)}}"
+    let details = try Self.run(Self.scenario("safety", "", raft: raft)).violations.map(\.detail)
+    #expect(details.map { $0.contains("was never called, and \(failure ?? "")") } == (failure == nil ? [] : [true]))
   }
 
   @Test(

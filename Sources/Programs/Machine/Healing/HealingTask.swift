@@ -86,6 +86,7 @@ final class HealingTask: HostTask {
     view.commit = known.logIndex
     view.isChanging = areProbesStale
     view.needsLeader = true
+    view.canWipeNodes = true
     healer.cycle(view, decides: true, at: host.clock) { bound in
       draws += 1
       return avalanche(host.seed &+ draws) % bound

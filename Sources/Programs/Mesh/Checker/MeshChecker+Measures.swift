@@ -1,3 +1,4 @@
+import FaultlineGroups
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -9,6 +10,10 @@ extension MeshChecker: ProgramChecker {
     _ simulation: inout Simulation<Mesh, MeshChecker>, until end: Instant, budget: UInt64
   ) -> StopReason {
     simulation.run(until: end, budget: budget)
+  }
+
+  package func checkUnusedPolicy(_ programs: [Mesh], at end: Instant) -> Violation? {
+    requests.learner?.violationIfUnused(at: end)
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {

@@ -8,7 +8,7 @@ extension RaftKV {
   /// The external policy of the run; nil if there is none, or if this process is a server.
   var feedbackReceiver: ExternalPolicy? {
     guard let healing = boxedClient?.value.settings.healing, healing.value.command != nil else { return nil }
-    return healing.value.loop.policy.base as? ExternalPolicy
+    return healing.value.externalPolicy
   }
 }
 

@@ -1,3 +1,4 @@
+import FaultlineGroups
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -12,6 +13,10 @@ extension RaftObserver: ProgramChecker {
     _ simulation: inout Simulation<RaftKV, RaftObserver>, until end: Instant, budget: UInt64
   ) -> StopReason {
     simulation.run(until: end, budget: budget)
+  }
+
+  package func checkUnusedPolicy(_ programs: [RaftKV], at end: Instant) -> Violation? {
+    programs.first?.externalPolicy?.violationIfUnused(at: end)
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {

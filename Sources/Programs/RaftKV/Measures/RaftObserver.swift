@@ -107,5 +107,4 @@ package struct RaftObserver: Checker {
   package func lapsedLeases(_ programs: [RaftKV]) -> UInt64 {
     programs.reduce(lapsedLeases) { $0 + $1.lapsedLeases }
   }
-
 }

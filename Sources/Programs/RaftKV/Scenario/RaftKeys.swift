@@ -185,10 +185,7 @@ extension RaftSettings {
 
   private var heals: Bool {
     get { healing != nil }
-    set {
-      healing = newValue ? healing ?? ClusterHealingSettings() : nil
-      healing?.rebuildsOnlyLostData = true
-    }
+    set { healing = newValue ? healing ?? ClusterHealingSettings() : nil }
   }
 
   private var takesSnapshots: Bool {

@@ -76,6 +76,13 @@ struct PolicyTests {
       "\(result.text)")
   }
 
+  @Test("A planner with a syntax error fails even if no incident calls it")
+  func unused() throws {
+    let broken = try run("say(", "replaces: plan", "faults=[]").result
+    #expect(broken.status == 1 && broken.output.contains("SyntaxError"), "\(broken.text)")
+    #expect(try run(Self.failover, "replaces: plan", "faults=[]").result.status == 0)
+  }
+
   @Test("A busy policy process terminates when Faultline is killed")
   func orphan() throws {
     try Tool.within { directory in

@@ -55,6 +55,34 @@ struct ServerHealingTests {
   }
 
   @Test(
+    "An earlier or unrelated fault does not hide that etcd was never repaired",
+    .enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/etcd")),
+    arguments: [
+      // A loop that only removes members.
+      ("remove", "{at: 2s, retire: n3}, {at: 4s, run: {nodes: n1, command: 'true'}}"),
+      // A loop that only restarts members, which repairs the first fault.
+      ("restart", "{at: 1s, for: 1s, signal: {nodes: n1, name: STOP}}, {at: 11s, retire: n3}"),
+      ("restart", "{at: 1s, for: 1s, wipe: manager}, {at: 3s, retire: n3}"),
+    ])
+  func unrepaired(remedy: String, faults: String) throws {
+    let settings = [
+      "faults=[\(faults)]", "duration=23s", "heal_at=23s", "expect=[redundancy: {within: 10s}]",
+      "cluster.server.healing.thresholds={silence: 1s}", "cluster.server.healing.remediations=[\(remedy)]",
+      "cluster.server.healing.disable_safeguards=[minimum_size]",
+    ]
+    let scenario = "\(Tool.root)/scenarios/healing/etcd/replace-a-member.yaml"
+    let result = try Tool.run(["run", scenario, "--artifacts", "none"] + settings.flatMap { ["--set", $0] })
+    #expect(result.status == 1 && result.text.contains("✗ redundancy"), "\(result.text)")
+  }
+
+  @Test("A planner that exits at once fails even if no incident calls it")
+  func unusedPolicy() throws {
+    let result = try workspace.faultline(
+      "run", "run.yaml", "--set", "cluster.server.healing.policy={command: [/bin/false]}")
+    #expect(result.status == 1 && result.text.contains("was never called"), "\(result.text)")
+  }
+
+  @Test(
     "An order reaches neither a partitioned node nor a retired one",
     arguments: ["partition: {from: manager, to: n2}", "retire: n2"])
   func unreachable(fault: String) throws {
