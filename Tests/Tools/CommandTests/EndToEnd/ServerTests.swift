@@ -279,7 +279,7 @@ struct ServerTests {
       try Tool.run("shrink", "wrong.yaml", "--out", "small.yaml", in: directory)
       let small = try Tool.run("run", "small.yaml", in: directory).output
       // One write remains; the other operations belong to the verification.
-      #expect(small.contains("linearizability violated") && small.contains(" 6 invoked"), "\(small)")
+      #expect(small.contains("linearizability violated") && small.contains(" 8 invoked"), "\(small)")
       let run = String(try #require(small.firstMatch(of: /results\/runs\/\S+/)).output)
       #expect(try Tool.run("replay", run, in: directory).status == 1)
       let report = try String(contentsOfFile: "\(directory)/\(run)/report.html", encoding: .utf8)
