@@ -47,7 +47,7 @@ struct SweepTests {
       duration: 10s
       cluster: {nodes: 4, raft: {voters: [n1, n2, n3], healing: {thresholds: {silence: 1s}}}}
       faults: [{at: 1s, crash: n3}]
-      expect: [safety]
+      expect: [safety, {measure: leader_changes, at_least: 1}]
       sweep: {vary: {cluster.raft.healing.policy: [{command: [sh, planner.sh]}]}}
       """
     try Tool.within { (directory: String) throws -> Void in
