@@ -214,6 +214,8 @@ package struct Run: Sendable {
     let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     var found = checker.violations + evaluation.violations
     if isComplete, isReplayable, let violation = checker.checkUnusedPolicy(programs, at: simulation.now) {
+      // Ctrl-C also fails the check, but says nothing about the policy.
+      guard shouldContinue() else { return nil }
       found.append(violation)
     }
     let observed = simulation.violations(besides: found.sorted { $0.at < $1.at })

@@ -274,7 +274,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
         _ = process.readLines()
         Thread.sleep(forTimeInterval: Self.pollSeconds)
       }
-      return nil
+      throw PolicyError("was interrupted before it read its input")
     } catch {
       return "The policy \(name) was never called, and \(error)"
     }
