@@ -41,16 +41,16 @@ func name(of path: String) -> String {
 
 /// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
 let unoptimized = [
-  "Library/Artifacts", "Library/CommandCore", "Library/Command",
+  "Reporting/Artifacts", "Reporting/Console", "Library/CommandCore", "Library/Command",
   "Tools/Transcripts",
   "Tools/Mutants", "Tools/ReferenceExperiments",
 ]
 
 /// The modules that do the work of each simulated event. `./faultline pgo` records how often their branches are taken.
 let profiled = [
-  "Base/Primitives", "World/Kernel", "Protocols/Raft", "Protocols/CRDT", "Protocols/Replication",
+  "Base/Primitives", "Simulation/Kernel", "Protocols/Raft", "Protocols/CRDT", "Protocols/Replication",
   "Protocols/Membership", "Protocols/Routing", "Protocols/ControlLoop", "Programs/RaftKV", "Programs/Mesh",
-  "Programs/Replica", "World/RaftChecking",
+  "Programs/Replica", "Checking/RaftChecking",
 ]
 
 /// `use` or `record`. Only the launcher script sets it, so dependent packages get no profile and no internal flags.
@@ -98,7 +98,7 @@ func target(
 
 func program(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   target(
-    "Programs/\(directory)", "Primitives Telemetry Node Language World Outcomes Scenarios \(directories)",
+    "Programs/\(directory)", "Primitives Telemetry Node Language Engine Outcomes Scenarios \(directories)",
     exclude: exclude
   )
 }
@@ -156,20 +156,28 @@ let protocols: [Target] = [
     [cryptography("X509", "swift-certificates"), cryptography("JWTKit", "jwt-kit")]),
 ]
 
-let workloads: [Target] = [
-  target("Workloads/Histories", "Primitives Telemetry Node"),
-  target("Workloads/Workloads", "Language Histories"),
+let simulation: [Target] = [
+  target("Simulation/Kernel", "Primitives"),
+  target("Simulation/Engine", "Primitives Telemetry Language Node RPC Storage Kernel"),
+  target("Simulation/Histories", "Primitives Telemetry Node"),
+  target("Simulation/Workloads", "Language Histories"),
+  target("Simulation/Outcomes", "Primitives Engine"),
+  target("Simulation/Scenarios", "Primitives Telemetry Language Node RPC Storage Engine Outcomes Workloads"),
+  target("Simulation/ScenarioLanguage", "Scenarios System", [yams]),
+  target("Simulation/Groups", "Healing Scenarios"),
 ]
 
-let world: [Target] = [
-  target("World/Kernel", "Primitives"),
-  target("World/World", "Primitives Telemetry Language Node RPC Storage Kernel"),
-  target("World/Outcomes", "Primitives World"),
-  target("World/Scenarios", "Primitives Telemetry Language Node RPC Storage World Outcomes Workloads"),
-  target("World/Groups", "Healing Scenarios"),
-  target("World/RaftChecking", "Raft RaftHosting Groups"),
-  .target(name: module("CVirtualTime"), path: "Sources/World/CVirtualTime"),
-  target("World/Processes", "Primitives Language Node System Sockets Storage World Scenarios CVirtualTime"),
+let checking: [Target] = [
+  target("Checking/RaftChecking", "Raft RaftHosting Groups"),
+  .systemLibrary(name: module("CMalloc"), path: "Sources/Checking/CMalloc"),
+  target("Checking/Run", "Kernel Histories ScenarioLanguage Compression CMalloc"),
+]
+
+let host: [Target] = [
+  .target(name: module("CTracer"), path: "Sources/Host/CTracer"),
+  .target(name: module("CClients"), path: "Sources/Host/CClients"),
+  target("Host/Processes", "Primitives Language Node System Sockets Storage Engine Scenarios CTracer"),
+  target("Host/Machine", "Compression Processes Healing Groups CClients", exclude: ["Clients"]),
 ]
 
 let programs: [Target] = [
@@ -178,28 +186,31 @@ let programs: [Target] = [
   program("Replica", "CRDT Replication"),
   program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Groups"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
-  .target(name: module("CClients"), path: "Sources/Programs/CClients"),
-  program("Machine", "Compression Sockets Storage Processes Healing Groups CClients", exclude: ["Clients"]),
 ]
 
-let experiments: [Target] = [
-  .systemLibrary(name: module("CMalloc"), path: "Sources/Experiments/CMalloc"),
-  .systemLibrary(
-    name: module("CSQLite"), path: "Sources/Experiments/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
-  target("Experiments/SQL", "CSQLite"),
-  target("Experiments/ScenarioLanguage", "Scenarios System", [yams]),
-  target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression CMalloc"),
-  target("Experiments/Search", "Experiments"),
-  target("Experiments/Reports", "Primitives Telemetry Node System World Histories Outcomes"),
-  .target(name: module("CPage"), path: "Sources/Experiments/CPage"),
-  target("Experiments/Pages", "Reports CPage", exclude: ["Page"]),
-  target("Experiments/Results", "SQL Reports Pages"),
-  target("Experiments/Observability", "Experiments Reports Results"),
+let reporting: [Target] = [
+  target("Reporting/Text", "Primitives Telemetry Node System Engine Histories Outcomes"),
+  .target(name: module("CPage"), path: "Sources/Reporting/CPage"),
+  target("Reporting/HTML", "Text CPage", exclude: ["Page"]),
+  target("Reporting/Statistics", "Outcomes"),
+  target("Reporting/Observability", "Run Text Statistics"),
+  .target(
+    name: module("CCommit"), path: "Sources/Reporting/CCommit",
+    cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
+  target("Reporting/Artifacts", "CCommit Run Text HTML"),
+  target("Reporting/Console", "Run Text"),
+]
+
+let campaigns: [Target] = [
+  .systemLibrary(name: module("CSQLite"), path: "Sources/Campaigns/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
+  target("Campaigns/SQL", "CSQLite"),
+  target("Campaigns/Store", "SQL Text HTML Statistics"),
+  target("Campaigns/Search", "Run"),
 ]
 
 let liveClusters: [Target] = [
-  target("Live/Recordings", "RaftKVProgram Experiments"),
-  target("Live/LiveHost", "Reports Recordings"),
+  target("Live/Recordings", "RaftKVProgram Run"),
+  target("Live/LiveHost", "Text Recordings"),
   // Generated by api/generate.
   .target(
     name: module("LiveProtocol"), dependencies: [live("SwiftProtobuf", "swift-protobuf")],
@@ -215,30 +226,26 @@ let liveClusters: [Target] = [
 ]
 
 let library: [Target] = [
-  .target(
-    name: module("CCommit"), path: "Sources/Library/CCommit",
-    cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
   target("Library/Hosted", "Scenarios"),
-  target("Library/Artifacts", "CCommit Experiments Reports Pages"),
   target("Library/Faultline", "Hosted Artifacts"),
   target("Library/Testing", "Faultline"),
-  target("Library/CommandCore", "Artifacts", [arguments]),
+  target("Library/CommandCore", "Artifacts Console", [arguments]),
   target(
-    "Library/Command", "CommandCore Faultline Search Policies Processes Observability Recordings Results",
+    "Library/Command", "CommandCore Faultline Search Policies Processes Observability Recordings Store",
     [arguments]),
 ]
 
 let tools: [Target] = [
   target(
     "Tools/IncludedPrograms",
-    "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram MachineProgram"
+    "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram Machine"
   ),
   executable("Main", "Command IncludedPrograms"),
   executable("Starter", "CommandCore RaftKVProgram"),
   executable("LiveCommand", "Command IncludedPrograms Live"),
   target("Tools/Transcripts", "Primitives Raft"),
-  target("Tools/ReferenceExperiments", "RaftKVProgram Search Results"),
-  target("Tools/Mutants", "Experiments Results"),
+  target("Tools/ReferenceExperiments", "RaftKVProgram Search Statistics"),
+  target("Tools/Mutants", "Run Statistics"),
   // The benchmarks compile their references when they run.
   executable(
     "Lab", "Command IncludedPrograms Transcripts ReferenceExperiments Mutants", exclude: ["Benchmarks/Reference"]),
@@ -263,18 +270,18 @@ let allTests: [Target] = [
   tests("Protocols/Healing", "Healing"),
   tests("Protocols/Routing", "Routing", simulates: true),
   tests("Protocols/Storage", "Storage"),
-  tests("Workloads/Workloads", "Workloads", simulates: true),
-  tests("World/Kernel", "Kernel", simulates: true),
-  tests("World/World", "World", simulates: true),
-  tests("World/Processes", "Processes", exclude: ["Programs"]),
+  tests("Simulation/Workloads", "Workloads", simulates: true),
+  tests("Simulation/Kernel", "Kernel", simulates: true),
+  tests("Simulation/Engine", "Engine", simulates: true),
+  tests("Host/Processes", "Processes", exclude: ["Programs"]),
   tests("Programs/Programs", "TestSupport"),
   tests("Programs/Checkers", "TestSupport", simulates: true),
-  tests("Experiments/Scenarios", "TestSupport"),
-  tests("Experiments/Experiments", "TestSupport Search Reports Results"),
-  tests("Experiments/Telemetry", "TestSupport Observability"),
-  tests("Experiments/Reports", "Reports"),
-  tests("Experiments/Pages", "Pages Mutants"),
-  tests("Experiments/Results", "SQL Results"),
+  tests("Simulation/Scenarios", "TestSupport"),
+  tests("Checking/Run", "TestSupport Search Text Store"),
+  tests("Reporting/Telemetry", "TestSupport Observability"),
+  tests("Reporting/Text", "Text"),
+  tests("Reporting/HTML", "HTML Mutants"),
+  tests("Campaigns/Store", "SQL Store"),
   tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
   tests("Library/Faultline", "Faultline Testing", simulates: true),
   // Runs the built programs.
@@ -333,7 +340,9 @@ func optimizeOnlyStarter(in targets: [Target]) {
   }
 }
 
-let layers = [base, protocols, workloads, world, programs, experiments, liveClusters, library, tools, allTests]
+let layers = [
+  base, protocols, simulation, checking, host, programs, reporting, campaigns, liveClusters, library, tools, allTests,
+]
 let allTargets = withIndirectDependencies(layers.flatMap { $0 })
 if Context.environment["FAULTLINE_OPTIMIZE"] == "starter" { optimizeOnlyStarter(in: allTargets) }
 let targets = selected(from: allTargets)

@@ -15,5 +15,5 @@ def test_a_target_is_compiled_again_if_an_indirect_dependency_changes(tmp_path):
         target["name"]: {each["target"][0] for each in target["dependencies"] if "target" in each}
         for target in json.loads(text)["targets"]
     }
-    assert "FaultlineWorld" in needs["FaultlineCommand"]
+    assert "FaultlineEngine" in needs["FaultlineCommand"]
     assert [(name, other) for name in needs for other in needs[name] if not needs[other] <= needs[name]] == []

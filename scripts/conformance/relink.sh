@@ -8,7 +8,7 @@ build=${BUILD:-$(dirname "$0")/../../.build}/release
 objects=$(mktemp -d)
 trap 'rm -rf "$objects"' EXIT
 (cd "$objects" && find "$sources" -name '*.c' -print0 | xargs -0 -P "$(nproc)" -n 8 clang -c -O2 -g -fPIC -Wall -Werror "${flags[@]}")
-{ grep -v CFaultlineVirtualTime.build "$build/faultline.product/Objects.LinkFileList"; ls "$objects"/*.o; } >"$objects/list"
+{ grep -v CFaultlineTracer.build "$build/faultline.product/Objects.LinkFileList"; ls "$objects"/*.o; } >"$objects/list"
 # The AddressSanitizer runtime includes the UBSan runtime.
 [[ ${flags[*]} == *-fsanitize=* ]] && sanitizers=(-sanitize=address) || sanitizers=()
 swiftc -o "$program" "@$objects/list" "${sanitizers[@]}" -use-ld=lld \

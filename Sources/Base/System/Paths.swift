@@ -141,4 +141,10 @@ extension String {
   package func isWithin(_ directory: String) -> Bool {
     self == directory || utf8.starts(with: (directory == "/" ? directory : directory + "/").utf8)
   }
+
+  /// Whether this path names a directory, or a symlink to one.
+  package var isDirectory: Bool {
+    var isDirectory: ObjCBool = false
+    return FileManager.default.fileExists(atPath: self, isDirectory: &isDirectory) && isDirectory.boolValue
+  }
 }

@@ -1,16 +1,16 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
 import FaultlineTelemetry
-import FaultlineWorld
+import FaultlineText
 
 /// `faultline alerts`: tests alerting rules against simulated incidents.
 struct AlertsCommand: AsyncParsableCommand {

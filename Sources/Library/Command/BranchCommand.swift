@@ -1,12 +1,12 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineHTML
 import FaultlineOutcomes
-import FaultlinePages
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineSearch
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// `faultline branch`: finds the point in a run at which a failure became likely.

@@ -1,6 +1,6 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineText
 
 /// Formats the output of `faultline branch`: the failure rate at each branch point.
 package enum BranchText {

@@ -1,12 +1,12 @@
 import ArgumentParser
 import FaultlineCommandCore
+import FaultlineHTML
 import FaultlineHistories
 import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
-import FaultlinePages
-import FaultlineReports
 import FaultlineSystem
+import FaultlineText
 import FaultlineWorkloads
 
 /// `faultline check`: checks the consistency of client histories recorded by Faultline or by other tools.
@@ -100,7 +100,7 @@ struct CheckCommand: ParsableCommand {
         codes.insert(.badInput)
       } catch let error as HistoryFile.Unreadable {
         Terminal.logError("\(path): \(error.reason)")
-        codes.insert(error.code)
+        codes.insert(ExitCode(error.code.rawValue))
       }
     }
     if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "report") }

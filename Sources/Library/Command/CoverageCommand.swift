@@ -1,13 +1,13 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// `faultline coverage`: counts the abstract cluster states reached by a range of seeds, and estimates whether

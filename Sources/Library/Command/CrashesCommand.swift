@@ -1,16 +1,16 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineReports
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem
-import FaultlineWorld
+import FaultlineText
 import Foundation
 
 /// `faultline crashes`: crashes real programs at each point at which their disk changes.
@@ -98,7 +98,7 @@ struct CrashesCommand: AsyncParsableCommand {
     }
     guard first.verdict == .pass, first.nondeterminismReason == nil else {
       throw CommandError(
-        ExitCode(min(first.verdict, .inconclusive).exitCode), "Without a crash, \(first.summary().headline)")
+        ExitStatus(min(first.verdict, .inconclusive).exitCode), "Without a crash, \(first.summary().headline)")
     }
     let selected = first.crashPoints.filter(isSelected)
     let all = CrashTrials(
@@ -110,7 +110,7 @@ struct CrashesCommand: AsyncParsableCommand {
     )
     guard !selected.isEmpty else {
       throw CommandError(
-        ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in the selected interval")
+        ExitStatus(.inconclusive), "no node changes its disk in the selected interval")
     }
     if let trial = all.trials.first, let notice = first.scenario.notice(ofExpectationsMissingIn: trial.scenario) {
       try Terminal.print("\(notice)\n")
@@ -174,7 +174,7 @@ struct CrashesCommand: AsyncParsableCommand {
   private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in directory: String) throws {
     let done = trials.compactMap { trial in log.rows[trial.name].map { (trial: trial, row: $0) } }
     guard !done.isEmpty else {
-      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "this shard has no trials; use fewer shards")
+      throw CommandError(ExitStatus(.inconclusive), "this shard has no trials; use fewer shards")
     }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let missing = trials.count - done.count

@@ -4,11 +4,11 @@ import FaultlineCommandCore
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlineRecordings
-import FaultlineResults
 import FaultlineSearch
+import FaultlineStore
 
 extension ResultError: ErrorWithExitCode {
-  package var code: ExitCode {
+  package var code: ExitStatus {
     switch self {
     case .bad: .badInput
     case .inputOutput: .inputOutput
@@ -17,7 +17,7 @@ extension ResultError: ErrorWithExitCode {
 }
 
 extension ObservabilityError: ErrorWithExitCode {
-  package var code: ExitCode {
+  package var code: ExitStatus {
     switch self {
     case .badInput: .badInput
     case .inputOutput: .inputOutput
@@ -27,9 +27,9 @@ extension ObservabilityError: ErrorWithExitCode {
 }
 
 extension Playback.Divergence: ErrorWithExitCode {
-  package var code: ExitCode { version == Version.current ? ExitCode(Verdict.nondeterminism.exitCode) : .badInput }
+  package var code: ExitStatus { version == Version.current ? ExitStatus(.nondeterminism) : .badInput }
 }
 
 extension WorkerPool.WorkerError: ErrorWithExitCode {
-  package var code: ExitCode { .internalError }
+  package var code: ExitStatus { .internalError }
 }

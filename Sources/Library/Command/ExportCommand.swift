@@ -1,13 +1,13 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarioLanguage
+import FaultlineStore
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// `faultline export`: exports sweep results and run telemetry as CSV or over OTLP.

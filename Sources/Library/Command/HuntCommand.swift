@@ -1,13 +1,13 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineStore
 import FaultlineSystem
 import Foundation
 import Synchronization
@@ -183,7 +183,7 @@ struct HuntCommand: AsyncParsableCommand {
       Terminal.log("warning: findings may not be reproducible, because \(reason)\n")
     }
     guard result.verdict == .inconclusive else { return result }
-    throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "Without a fault, \(result.summary().headline)")
+    throw CommandError(ExitStatus(.inconclusive), "Without a fault, \(result.summary().headline)")
   }
 
   /// Runs the shards as a Slurm job array that writes to `directory`. Blocks until all finish or Ctrl-C cancels

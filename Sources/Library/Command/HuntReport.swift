@@ -1,15 +1,15 @@
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineStore
 import FaultlineSystem
-import FaultlineWorld
+import FaultlineText
 import Foundation
 
 /// Shrinks, deduplicates and reports the failures that a hunt found, and summarizes the hunt's coverage.

@@ -1,6 +1,6 @@
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineSearch
 
 /// The accumulated state of a hunt, across all shards and invocations that share its output directory.

@@ -1,6 +1,6 @@
+import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineReports
-import FaultlineWorld
+import FaultlineText
 
 /// Formats a snapshot of a cluster's state as text or JSON.
 package enum InspectionText {

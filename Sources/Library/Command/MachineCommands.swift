@@ -1,11 +1,11 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarios
 import FaultlineSystem
-import FaultlineWorld
 import Foundation
 
 /// Options that select a machine and a point in time in a run of real programs.

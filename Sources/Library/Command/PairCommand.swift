@@ -1,7 +1,7 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineResults
 import FaultlineScenarios
+import FaultlineStore
 import FaultlineSystem
 import Foundation
 

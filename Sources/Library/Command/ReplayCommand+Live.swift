@@ -1,11 +1,11 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlineRecordings
-import FaultlineReports
-import FaultlineWorld
+import FaultlineRun
+import FaultlineText
 import Foundation
 
 extension ReplayCommand {

@@ -1,15 +1,15 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem
-import FaultlineWorld
+import FaultlineText
 import Foundation
 
 /// `faultline replay`: reproduces a stored run, optionally overriding some of its random choices.
@@ -101,7 +101,7 @@ struct ReplayCommand: AsyncParsableCommand {
       other += "; the external policy has changed since then, or is not deterministic"
     }
     return CommandError(
-      ExitCode(Verdict.nondeterminism.exitCode),
+      ExitStatus(.nondeterminism),
       "\(directory.path): the run diverged from its tape \(from); "
         + "by event \(drift.by.events) at \(HumanFormat.moment(drift.by.at.nanoseconds)) expected "
         + "\(drift.by.digest.hexadecimal), found \(drift.found.hexadecimal)\(other)")
@@ -117,7 +117,7 @@ struct ReplayCommand: AsyncParsableCommand {
     let same =
       summary?.machine == nil ? "" : ", although the executables, the kernel and the processor are the same"
     return CommandError(
-      ExitCode(Verdict.nondeterminism.exitCode),
+      ExitStatus(.nondeterminism),
       "\(directory.path): the run differs \(from)\(same). A library or another file that it reads has changed, or its "
         + "programs are nondeterministic; 'faultline run --twice' shows where two runs differ")
   }

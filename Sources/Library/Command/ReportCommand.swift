@@ -2,17 +2,17 @@ import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineCompression
-import FaultlineExperiments
+import FaultlineEngine
+import FaultlineHTML
 import FaultlineLanguage
 import FaultlineOutcomes
-import FaultlinePages
 import FaultlinePrimitives
 import FaultlineRecordings
-import FaultlineReports
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarios
+import FaultlineStore
 import FaultlineSystem
-import FaultlineWorld
+import FaultlineText
 import Foundation
 
 /// `faultline report`: renders a run as HTML, SVG or text, or a sweep as HTML.

@@ -3,9 +3,9 @@ import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
-import FaultlineResults
 import FaultlineScenarioLanguage
+import FaultlineStore
+import FaultlineText
 import Foundation
 
 /// Output options shared by the commands that show sweep results.

@@ -1,10 +1,10 @@
 import ArgumentParser
 import FaultlineCommandCore
 import FaultlineLanguage
-import FaultlineReports
-import FaultlineResults
 import FaultlineScenarioLanguage
+import FaultlineStore
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// `faultline score`: compares healing policies in a suite of scenarios.
@@ -155,7 +155,7 @@ struct ScoreCommand: ParsableCommand {
     }
     guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return results }
     throw CommandError(
-      ExitCode(failure.verdict.exitCode),
+      ExitStatus(failure.verdict.exitCode),
       "there is no score: \(failure.scenario), seed \(failure.seed), \(failure.sentence)\nTo reproduce: \(failure.replay)"
     )
   }

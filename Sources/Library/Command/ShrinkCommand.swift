@@ -1,14 +1,14 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// `faultline shrink`: reduces a failing scenario to a small one that fails in the same way.
@@ -70,7 +70,7 @@ struct ShrinkCommand: ParsableCommand {
     guard var shrinker else {
       if Interruption.isRequested { throw ExitCode.interrupted }
       throw CommandError(
-        ExitCode(Verdict.inconclusive.exitCode),
+        ExitStatus(.inconclusive),
         "\(scenario.name), seed \(seed): the run does not fail; only a failing run can be shrunk")
     }
     shrinker.shrink()

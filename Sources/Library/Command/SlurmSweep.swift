@@ -1,12 +1,12 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlinePrimitives
-import FaultlineReports
-import FaultlineResults
+import FaultlineRun
 import FaultlineSearch
+import FaultlineStore
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// A sweep that runs on Slurm: a job array with one shard per task, followed by a job that merges the shards. All

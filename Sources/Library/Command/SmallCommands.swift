@@ -1,10 +1,10 @@
 import ArgumentParser
 import FaultlineCommandCore
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
 import Foundation
 
 /// `faultline validate`: checks scenario files without running them.

@@ -1,13 +1,13 @@
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineReports
-import FaultlineResults
+import FaultlineRun
 import FaultlineSearch
+import FaultlineStore
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// Performs a sweep: distributes its jobs to worker processes, and stores their results.

@@ -1,6 +1,6 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem

@@ -1,11 +1,11 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlinePrimitives
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineStore
 import FaultlineSystem
 import Foundation
 
@@ -25,7 +25,7 @@ struct SweepFailureStore {
   func directory(scenario: String, seed: Int64, digest: String) -> String? {
     guard !digest.isEmpty else { return nil }
     let directory = store.directory(scenario: scenario, seed: UInt64(clamping: seed), digest: digest)
-    return ScenarioFiles.isDirectory(directory) ? directory : nil
+    return directory.isDirectory ? directory : nil
   }
 
   func keep(_ summary: SweepSummary, of grid: SweepGrid, isQuiet: Bool) throws {

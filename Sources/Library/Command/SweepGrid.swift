@@ -2,11 +2,11 @@ import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineLanguage
-import FaultlineReports
-import FaultlineResults
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineStore
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// The parameter grid of a sweep, with one point per scenario and combination of settings. All scenarios are loaded

@@ -1,14 +1,14 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineReports
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineStore
+import FaultlineText
 import Foundation
 
 /// `faultline sweep-worker`: a worker process of a sweep. It reads requests as lines from standard input, and writes one

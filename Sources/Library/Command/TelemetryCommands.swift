@@ -2,8 +2,8 @@ import ArgumentParser
 import FaultlineCommandCore
 import FaultlineObservability
 import FaultlinePrimitives
-import FaultlineReports
 import FaultlineTelemetry
+import FaultlineText
 import Foundation
 
 /// `faultline dashboards`: writes Grafana dashboards, Prometheus rules and an example Alertmanager configuration.

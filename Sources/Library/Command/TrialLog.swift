@@ -1,12 +1,12 @@
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineResults
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineSearch
+import FaultlineStore
 import FaultlineSystem
 import Foundation
 

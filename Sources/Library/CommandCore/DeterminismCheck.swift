@@ -1,8 +1,8 @@
 import ArgumentParser
-import FaultlineExperiments
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// Implements `--twice`: executes the same runs in an independent second process. Each process has its own hash

@@ -1,9 +1,9 @@
 import ArgumentParser
+import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineReports
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
+import FaultlineText
 import Foundation
 
 /// Options for printing and filtering the event log.

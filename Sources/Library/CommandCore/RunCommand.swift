@@ -1,6 +1,6 @@
 import ArgumentParser
-import FaultlineExperiments
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem

@@ -1,11 +1,11 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
 import FaultlineSystem
-import FaultlineWorld
+import FaultlineText
 import Foundation
 import Synchronization
 

@@ -77,7 +77,7 @@ package enum ScenarioFiles {
 
   /// Resolves a `scenarios/…` path to the copy installed with the executable, unless `./scenarios` exists.
   package static func included(_ path: String) -> String {
-    guard path.isWithin("scenarios"), !isDirectory("scenarios") else { return path }
+    guard path.isWithin("scenarios"), !"scenarios".isDirectory else { return path }
     let home = Invocation.executable.deletingLastPathComponent().path
     let candidates = [path, "../share/faultline/\(path)"].map { absolutePath($0, in: home) }
     return candidates.first(where: CommandResolver.exists) ?? path
@@ -91,20 +91,15 @@ package enum ScenarioFiles {
 
   /// Returns the scenario files directly in a directory, sorted by name, or nil if `path` is not a directory.
   package static func yamlFiles(in path: String) -> [String]? {
-    guard isDirectory(path) else { return nil }
+    guard path.isDirectory else { return nil }
     let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
     return names.filter { isScenario($0) && !$0.hasPrefix(".") }.sorted().map { path.appendingPath($0) }
-  }
-
-  package static func isDirectory(_ path: String) -> Bool {
-    var isDirectory: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory.boolValue
   }
 
   /// Warns about skipped directory entries that look like scenarios, so that a CI job does not silently run fewer
   /// scenarios than intended.
   package static func warnAboutSkippedEntries(in paths: [String]) {
-    for path in paths where isDirectory(path) {
+    for path in paths where path.isDirectory {
       if let skipped = SkippedEntries(path) { Terminal.log("\(path): not included: \(skipped.list)\n") }
     }
   }
@@ -134,7 +129,7 @@ struct SkippedEntries {
     var found: [String] = []
     for name in ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted() {
       let inside = path.appendingPath(name)
-      if ScenarioFiles.isDirectory(inside) {
+      if inside.isDirectory {
         guard !name.hasPrefix(".") else { continue }
         let count = Self.scenarios(below: inside)
         if count > 0 { found.append("the directory \(name) (\(count) scenario\(count == 1 ? "" : "s"))") }

@@ -1,13 +1,13 @@
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineHosted
 import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineTelemetry
-import FaultlineWorld
 
 /// A simulated cluster of your nodes, with its faults, client requests and rules to check. The nodes conform to
 /// `Node` or `FastProgram`.

@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineHosted
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
 
 /// A node that uses the same low-level API as the built-in programs and runs as fast as they do.
 ///

@@ -1,10 +1,10 @@
+import FaultlineEngine
 import FaultlineHosted
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorkloads
-import FaultlineWorld
 
 /// An adapter that runs user-defined nodes in the simulation: `NodeHosting` or `ProgramHosting`.
 protocol Hosting: Sendable {

@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineHosted
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
 
 /// A node that the command line can run like a built-in program, for example in scenario files and sweeps.
 ///

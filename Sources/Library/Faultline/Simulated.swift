@@ -1,9 +1,9 @@
 import FaultlineArtifacts
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
-import FaultlineWorld
+import FaultlineRun
+import FaultlineText
 import Foundation
 import Synchronization
 

@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
-import FaultlineWorld
 
 /// A request and the reply to it.
 package struct HostedOperation: Sendable {

@@ -1,7 +1,7 @@
+import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineReports
 import FaultlineTelemetry
-import FaultlineWorld
+import FaultlineText
 import Synchronization
 
 /// Collects the spans and metrics of a real process. To bound memory use, finished spans are dropped and counted

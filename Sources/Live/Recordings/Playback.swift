@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePolicies
@@ -5,7 +6,6 @@ import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineSystem
-import FaultlineWorld
 
 /// A record of when the processes of a live run were killed, paused and resumed. Times are relative to `origin`.
 package struct ProcessTimeline: Codable, Sendable {

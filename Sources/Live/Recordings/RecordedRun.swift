@@ -1,12 +1,12 @@
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
 import Foundation
 
 /// The recordings of all processes of a live run.

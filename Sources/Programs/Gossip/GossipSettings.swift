@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineWorld
 
 /// The settings of the program `gossip`.
 public struct GossipSettings: Hashable, Sendable {

@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineIdentity
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
-import FaultlineWorld
 
 /// Authenticates the messages of the scenario's program. A message is delivered only if the receiver accepts the
 /// SVID that the sender holds at arrival time.

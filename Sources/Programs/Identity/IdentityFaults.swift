@@ -1,7 +1,7 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineWorld
 
 /// A fault that affects only the simulated SPIRE deployment.
 protocol IdentityFault: Fault {}

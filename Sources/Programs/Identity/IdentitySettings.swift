@@ -1,10 +1,10 @@
 import FaultlineCertificates
+import FaultlineEngine
 import FaultlineIdentity
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineScenarios
-import FaultlineWorld
 
 /// The `identity` section of a scenario.
 package struct IdentitySettings: CompanionSettings {

@@ -1,9 +1,9 @@
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
-import FaultlineWorld
 
 extension MeshSettings {
   /// Returns the format of the `healing` key: `off`, `on`, or a map of settings.

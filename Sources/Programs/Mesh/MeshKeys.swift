@@ -1,10 +1,10 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineMembership
 import FaultlinePrimitives
 import FaultlineRouting
 import FaultlineScenarios
 import FaultlineWorkloads
-import FaultlineWorld
 
 extension MeshSettings {
   /// Returns the scenario keys of the `mesh` program.

@@ -1,4 +1,5 @@
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlineHealing
 import FaultlineLanguage
 import FaultlineMembership
@@ -11,7 +12,6 @@ import FaultlineRouting
 import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorkloads
-import FaultlineWorld
 
 /// The settings of the `mesh` program.
 public struct MeshSettings: Hashable, Sendable {

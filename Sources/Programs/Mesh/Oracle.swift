@@ -1,7 +1,7 @@
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineWorld
 
 extension Policy {
   /// The placeholder for the oracle policy in a scenario. Each run replaces it with an oracle that knows that run's

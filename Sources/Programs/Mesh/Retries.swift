@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRPC
-import FaultlineWorld
 
 /// The retry policy for failed requests. The node that received a request retries it, as a client library would.
 package struct RetrySettings: Hashable, Sendable {

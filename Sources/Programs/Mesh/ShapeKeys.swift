@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRouting
 import FaultlineSystem
-import FaultlineWorld
 
 /// A topology shape with one integer parameter, plus a seed if the shape is random.
 private struct NumberedShape: Sendable {

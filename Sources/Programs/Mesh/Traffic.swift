@@ -1,7 +1,7 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineSystem
-import FaultlineWorld
 
 /// A time-varying multiplier for the request rate. The factors of several shapes are multiplied.
 package struct TrafficShape: Hashable, Sendable {

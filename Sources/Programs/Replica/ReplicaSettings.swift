@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineReplication
 import FaultlineScenarios
-import FaultlineWorld
 
 /// The settings of the `crdt` program.
 public struct ReplicaSettings: Hashable, Sendable {

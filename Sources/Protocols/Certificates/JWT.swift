@@ -1,6 +1,6 @@
 #if Certificates
-import Foundation
 import FaultlineIdentity
+import Foundation
 import JWTKit
 
 extension JWTSVID {

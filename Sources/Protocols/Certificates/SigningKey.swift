@@ -1,7 +1,7 @@
 #if Certificates
 import Crypto
-import Foundation
 import FaultlineIdentity
+import Foundation
 import SwiftASN1
 import X509
 

@@ -1,7 +1,7 @@
 import FaultlineControlLoop
 import FaultlineGossipProgram
 import FaultlineIdentityProgram
-import FaultlineMachineProgram
+import FaultlineMachine
 import FaultlineMeshProgram
 import FaultlinePolicies
 import FaultlineRaftKVProgram

@@ -1,6 +1,6 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineRun
 
 /// `faultline-lab digests`: prints the digests of scenarios, for a golden file.
 struct DigestsCommand: ParsableCommand {

@@ -1,4 +1,4 @@
-import FaultlinePages
+import FaultlineHTML
 import FaultlinePrimitives
 import FaultlineReferenceExperiments
 

@@ -1,4 +1,4 @@
-import FaultlinePages
+import FaultlineHTML
 import FaultlinePrimitives
 
 /// Plots simulated against published distributions, with one small chart per case.

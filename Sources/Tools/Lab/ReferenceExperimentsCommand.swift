@@ -1,9 +1,9 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineExperiments
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineReferenceExperiments
+import FaultlineRun
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem

@@ -1,13 +1,13 @@
 #if Live
-import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
-import Foundation
+import FaultlineCommandCore
 import FaultlineIdentity
 import FaultlineLive
 import FaultlineLiveHost
 import FaultlinePrimitives
+import Foundation
 
 /// A root CA and an intermediate CA for example.org, valid for one day.
 private struct SampleAuthority {

@@ -1,10 +1,10 @@
 #if Live
-import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
-import Foundation
+import FaultlineCommandCore
 import FaultlineIdentity
 import FaultlineLive
+import Foundation
 
 struct CertsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

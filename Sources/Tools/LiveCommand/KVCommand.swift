@@ -1,9 +1,9 @@
 #if Live
-import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCommand
-import Foundation
+import FaultlineCommandCore
 import FaultlineLive
+import Foundation
 
 struct KVCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,14 +1,14 @@
 #if Live
-import FaultlineArtifacts
-import FaultlineCommandCore
 import ArgumentParser
+import FaultlineArtifacts
 import FaultlineCertificates
-import FaultlineIdentity
 import FaultlineCommand
+import FaultlineCommandCore
+import FaultlineIdentity
 import FaultlineIncludedPrograms
-import Foundation
 import FaultlineLive
 import FaultlineLiveHost
+import Foundation
 
 /// The root command of `faultline-live`.
 struct LiveTool: AsyncParsableCommand {
@@ -40,14 +40,14 @@ struct LiveTool: AsyncParsableCommand {
     }
   }
 
-  private static func exitCode(of error: any Error) -> ExitCode? {
+  private static func exitCode(of error: any Error) -> ExitStatus? {
     switch (error as? LiveError)?.code {
     case nil where error is InvalidName || error is MalformedData || error is VerificationError: .badInput
     case nil: error is StorageError ? .inputOutput : nil
     case .invalidArgument, .tooLarge, .conflict: .badInput
-    case .unauthenticated, .permissionDenied: ExitCode(77)
+    case .unauthenticated, .permissionDenied: ExitStatus(77)
     case .notLeader, .unavailable, .overloaded: .missingTool
-    case .deadlineExceeded, .connectionLost, .sessionExpired: ExitCode(75)
+    case .deadlineExceeded, .connectionLost, .sessionExpired: ExitStatus(75)
     }
   }
 }

@@ -1,11 +1,11 @@
 #if Live
-import FaultlineArtifacts
-import FaultlineCommandCore
 import ArgumentParser
+import FaultlineArtifacts
 import FaultlineCommand
+import FaultlineCommandCore
+import FaultlineLive
 import FaultlineSystem
 import Foundation
-import FaultlineLive
 
 struct InitCluster: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,15 +1,15 @@
 #if Live
-import FaultlineArtifacts
-import FaultlineCommandCore
 import ArgumentParser
-import FaultlineExperiments
+import FaultlineArtifacts
 import FaultlineCommand
-import FaultlineSystem
-import Foundation
+import FaultlineCommandCore
 import FaultlineLive
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineRun
+import FaultlineSystem
+import FaultlineText
+import Foundation
 
 struct ScenarioOptions: ParsableArguments {
   @Argument(

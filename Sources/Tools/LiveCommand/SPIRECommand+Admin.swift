@@ -1,11 +1,11 @@
 #if Live
-import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
-import Foundation
+import FaultlineCommandCore
 import FaultlineIdentity
 import FaultlineLive
+import Foundation
 
 struct ServerOptions: ParsableArguments {
   @Option(

@@ -1,13 +1,13 @@
 #if Live
-import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
-import FaultlineSystem
-import Foundation
+import FaultlineCommandCore
 import FaultlineIdentity
 import FaultlineLive
 import FaultlineLiveHost
+import FaultlineSystem
+import Foundation
 
 struct SPIRECommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,4 +1,4 @@
-import FaultlineResults
+import FaultlineStatistics
 
 /// The exact 95 % confidence interval for the number of seeds per detection. With a fixed number of seeds, this is
 /// the Clopper-Pearson interval. If the search stopped after a fixed number of detections, it is based on the

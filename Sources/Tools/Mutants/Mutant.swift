@@ -1,4 +1,4 @@
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineSystem
 import Foundation
 

@@ -67,7 +67,7 @@ package struct WorkTree: Sendable {
 
   /// The repository directories whose contents cannot affect whether a mutant is detected.
   private static let irrelevantDirectories = [
-    "Live", "Library", "Tools", "Experiments/Reports", "Experiments/Pages", "Experiments/Results",
+    "Live", "Library", "Tools", "Reporting/Text", "Reporting/HTML", "Campaigns/Store",
   ]
 
   /// The name of a mutant's executable. It identifies the patch and the sources to which the patch is applied.

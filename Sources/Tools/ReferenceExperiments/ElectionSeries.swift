@@ -1,5 +1,5 @@
-import FaultlineExperiments
 import FaultlineRaftKVProgram
+import FaultlineRun
 import FaultlineScenarios
 
 /// The results of running one election scenario with many seeds. Each seed contributes one election.

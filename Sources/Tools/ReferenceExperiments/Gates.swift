@@ -1,5 +1,5 @@
 import FaultlinePrimitives
-import FaultlineResults
+import FaultlineStatistics
 import Foundation
 
 /// Compares measured values with published or calculated ones.

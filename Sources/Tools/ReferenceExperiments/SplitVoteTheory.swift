@@ -1,7 +1,7 @@
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarios
-import FaultlineWorld
 import Foundation
 
 /// The probability of a split vote in closed form, from chapter 9 of Ongaro's dissertation. The formula assumes that

@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineLiveHost
 import FaultlineNode
 import FaultlinePrimitives
@@ -5,7 +6,6 @@ import FaultlineRaft
 import FaultlineRaftHosting
 import FaultlineRaftKVProgram
 import FaultlineTestTraits
-import FaultlineWorld
 import Foundation
 import Synchronization
 import Testing

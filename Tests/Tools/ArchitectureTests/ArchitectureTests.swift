@@ -10,7 +10,8 @@ struct ArchitectureTests {
 
   /// The layers, which are the directories in `Sources`, from lowest to highest.
   static let layers = [
-    "Base", "Protocols", "Workloads", "World", "Programs", "Experiments", "Live", "Library", "Tools",
+    "Base", "Protocols", "Simulation", "Checking", "Host", "Programs", "Reporting", "Campaigns", "Live", "Library",
+    "Tools",
   ]
 
   /// All modules, such as `Protocols/Raft`.
@@ -23,7 +24,7 @@ struct ArchitectureTests {
 
   /// The modules that a simulation runs, except those that need the operating system.
   static let pure = modules.prefix { !$0.hasPrefix("Experiments/") }.filter {
-    !["Base/System", "Protocols/Certificates", "Protocols/Policies", "World/Processes"].contains($0)
+    !["Base/System", "Protocols/Certificates", "Protocols/Policies", "Host/Processes"].contains($0)
   }
 
   static func layer(of module: String) -> String { String(module.prefix { $0 != "/" }) }
@@ -82,24 +83,24 @@ struct ArchitectureTests {
     for (module, imports) in Self.imports where !["Tools", "Live"].contains(Self.layer(of: module)) {
       let programs = imports.filter { Self.layer(of: $0) == "Programs" }
       // CClients is not a program. It embeds the files of the built-in clients.
-      #expect(Array(programs) == (module == "Programs/Machine" ? ["Programs/CClients"] : []), "\(module)")
+      #expect(Array(programs) == (module == "Host/Machine" ? ["Host/CClients"] : []), "\(module)")
     }
   }
 
   @Test("The library does not depend on programs, process hosting or search")
   func library() {
     let needed = Self.closure(of: "Library/Testing", Self.imports)
-    #expect(needed.contains("World/Kernel"))
-    #expect(needed.isDisjoint(with: ["World/Processes", "Experiments/Search", "Protocols/Raft"]))
+    #expect(needed.contains("Simulation/Kernel"))
+    #expect(needed.isDisjoint(with: ["Host/Processes", "Campaigns/Search", "Protocols/Raft"]))
     #expect(!needed.contains { ["Programs", "Live", "Tools"].contains(Self.layer(of: $0)) })
   }
 
   @Test("World depends on no protocols except RPC and Storage, and reports do not depend on experiments")
   func independentModules() {
-    let protocols = Self.closure(of: "World/World", Self.imports).filter { Self.layer(of: $0) == "Protocols" }
+    let protocols = Self.closure(of: "Simulation/Engine", Self.imports).filter { Self.layer(of: $0) == "Protocols" }
     #expect(protocols == ["Protocols/RPC", "Protocols/Storage"])
-    #expect(!Self.closure(of: "Experiments/Results", Self.imports).contains("Experiments/Experiments"))
-    #expect(!Self.closure(of: "Experiments/Search", Self.imports).contains("Experiments/Reports"))
+    #expect(!Self.closure(of: "Campaigns/Store", Self.imports).contains("Checking/Run"))
+    #expect(!Self.closure(of: "Campaigns/Search", Self.imports).contains("Reporting/Text"))
   }
 
   @Test("The architecture diagram shows every module and matches the imports")

@@ -17,7 +17,7 @@ struct VersionTests {
     #expect(
       promised == digest.hexadecimal,
       """
-      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Library/Artifacts/Version.swift, and add \
+      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Reporting/Artifacts/Version.swift, and add \
       "NUMBER": "\(digest.hexadecimal)" to scenarios/versions.json; the entry of a released version never changes.
       """)
   }

@@ -1,5 +1,5 @@
-import FaultlineExperiments
 import FaultlineMutants
+import FaultlineRun
 import FaultlineSystem
 import Foundation
 import Testing

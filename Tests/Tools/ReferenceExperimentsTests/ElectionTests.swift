@@ -1,7 +1,7 @@
-import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineRaftChecking
 import FaultlineRaftKVProgram
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineTestTraits
 import Testing

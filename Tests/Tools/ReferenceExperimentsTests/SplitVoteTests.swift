@@ -1,6 +1,6 @@
-import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineReferenceExperiments
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineTestTraits

@@ -1,5 +1,5 @@
 import FaultlineProcesses
-import FaultlineResults
+import FaultlineStore
 import FaultlineSystem
 import Foundation
 

@@ -2,10 +2,10 @@ import FaultlineCommandCore
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineReports
 import FaultlineScenarios
 import FaultlineSystem
 import FaultlineTelemetry
+import FaultlineText
 import Foundation
 
 /// The files, images and environment variables that a scenario is known to depend on before it runs.

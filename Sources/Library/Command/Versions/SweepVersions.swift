@@ -1,7 +1,7 @@
 import FaultlineCommandCore
 import FaultlineProcesses
-import FaultlineReports
-import FaultlineResults
+import FaultlineStore
+import FaultlineText
 
 /// Tracks which version of each system under test produced a sweep's results, and discards stale results.
 struct SweepVersions {

@@ -1,10 +1,10 @@
 import FaultlineCommandCore
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineReports
-import FaultlineResults
 import FaultlineScenarios
+import FaultlineStore
 import FaultlineSystem
+import FaultlineText
 
 /// Tracks the inputs of the programs under test, so that `sweep`, `hunt` and `crashes` can detect stale results.
 ///

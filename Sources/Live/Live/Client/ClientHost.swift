@@ -1,9 +1,9 @@
 #if Live
-import Foundation
 import FaultlineLiveHost
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import Foundation
 
 /// Runs the simulator's client program, including its sessions, redirects and retries, against live nodes.
 final class ClientHost: Sendable {

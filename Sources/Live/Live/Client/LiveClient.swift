@@ -1,12 +1,12 @@
 #if Live
-import Foundation
-import FaultlineWorkloads
 import FaultlineLiveHost
 import FaultlineLiveProtocol
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineRaftKVProgram
+import FaultlineWorkloads
+import Foundation
 import SwiftProtobuf
 import Synchronization
 

@@ -1,8 +1,8 @@
 #if Live
-import Foundation
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
+import Foundation
 
 /// A host and a port.
 package struct Address: Hashable, Sendable, CustomStringConvertible {

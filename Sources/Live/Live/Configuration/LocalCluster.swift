@@ -1,9 +1,9 @@
 #if Live
 import Crypto
-import Foundation
 import FaultlineLanguage
 import FaultlineLiveHost
 import FaultlineRaftHosting
+import Foundation
 import SwiftASN1
 import X509
 

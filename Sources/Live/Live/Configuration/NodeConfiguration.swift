@@ -1,5 +1,6 @@
 #if Live
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlineHealing
 import FaultlineLanguage
 import FaultlinePrimitives
@@ -8,7 +9,6 @@ import FaultlineRecordings
 import FaultlineScenarioLanguage
 import FaultlineSystem
 import FaultlineTelemetry
-import FaultlineWorld
 
 /// The contents of a node's configuration file.
 package struct NodeConfiguration: Sendable {

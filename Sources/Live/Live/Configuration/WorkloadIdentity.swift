@@ -1,7 +1,7 @@
 #if Live
-import Foundation
 import FaultlineIdentity
 import FaultlineLanguage
+import Foundation
 import NIOSSL
 import Synchronization
 import X509

@@ -1,10 +1,10 @@
 #if Live
-import FaultlineScenarioLanguage
 import FaultlineLiveHost
 import FaultlineObservability
 import FaultlinePrimitives
-import FaultlineReports
+import FaultlineScenarioLanguage
 import FaultlineTelemetry
+import FaultlineText
 
 /// Exports a node's spans every second and its metrics every 10 s. Export failures do not affect the node.
 struct NodeExporter {

@@ -1,11 +1,11 @@
 #if Live
 import AsyncHTTPClient
 import FaultlineCompression
+import FaultlineLiveProtocol
+import FaultlineObservability
 import Foundation
 import GRPCCore
-import FaultlineLiveProtocol
 import NIOCore
-import FaultlineObservability
 import SwiftProtobuf
 import Synchronization
 

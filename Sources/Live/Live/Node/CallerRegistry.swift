@@ -1,12 +1,12 @@
 #if Live
 import FaultlineLiveHost
-import NIOCore
-import NIOPosix
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
-import Synchronization
 import FaultlineTelemetry
+import NIOCore
+import NIOPosix
+import Synchronization
 
 /// Tracks in-flight client calls and streams. The key-value server sees each caller as an endpoint with an ID
 /// outside the range of node IDs.

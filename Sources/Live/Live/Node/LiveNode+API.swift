@@ -1,14 +1,14 @@
 #if Live
-import Foundation
-import FaultlineWorkloads
 import FaultlineLiveHost
 import FaultlineLiveProtocol
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftKVProgram
-import SwiftProtobuf
 import FaultlineTelemetry
+import FaultlineWorkloads
+import Foundation
+import SwiftProtobuf
 
 struct APICall: Sendable {
   let deadline: Instant

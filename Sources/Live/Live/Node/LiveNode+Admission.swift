@@ -2,12 +2,12 @@
 import FaultlineCompression
 import FaultlineLanguage
 import FaultlineLiveHost
-import NIOCore
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
-import SwiftProtobuf
 import FaultlineTelemetry
+import NIOCore
+import SwiftProtobuf
 
 /// The metadata of an incoming call, available before the request body is read.
 struct IncomingCall: Sendable {

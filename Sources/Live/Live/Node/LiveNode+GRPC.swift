@@ -1,11 +1,11 @@
 #if Live
+import FaultlineLiveHost
+import FaultlineRaftKVProgram
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
-import FaultlineLiveHost
 import NIOCore
 import NIOHTTP2
 import NIOSSL
-import FaultlineRaftKVProgram
 
 extension LiveNode {
   private typealias Transport = HTTP2ServerTransport.Posix

@@ -1,13 +1,13 @@
 #if Live
+import FaultlineLiveHost
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineText
 import Foundation
 import HTTPTypes
 import Hummingbird
-import FaultlineLiveHost
 import NIOCore
 import NIOSSL
-import FaultlinePrimitives
-import FaultlineRaftKVProgram
-import FaultlineReports
 import X509
 
 extension LiveNode {

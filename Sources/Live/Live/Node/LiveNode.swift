@@ -1,5 +1,4 @@
 #if Live
-import Foundation
 import FaultlineControlLoop
 import FaultlineLiveHost
 import FaultlineNode
@@ -9,9 +8,10 @@ import FaultlineRaft
 import FaultlineRaftHosting
 import FaultlineRaftKVProgram
 import FaultlineRecordings
-import FaultlineReports
-import Synchronization
 import FaultlineTelemetry
+import FaultlineText
+import Foundation
+import Synchronization
 
 /// A key-value server that runs as a real process. Owns the `RaftKV` state machine, its storage, the links to its
 /// peers, and the gRPC and HTTP listeners.

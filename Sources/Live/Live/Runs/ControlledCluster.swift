@@ -1,16 +1,16 @@
 #if Live
-import FaultlineExperiments
-import Foundation
+import FaultlineEngine
 import FaultlineLiveHost
 import FaultlineLiveProtocol
-import NIOCore
-import NIOPosix
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineRecordings
+import FaultlineRun
 import FaultlineScenarios
-import FaultlineWorld
+import Foundation
+import NIOCore
+import NIOPosix
 
 /// A cluster of real nodes, clients and proxies. A control simulation applies a scenario's faults and operations to
 /// it in real time.

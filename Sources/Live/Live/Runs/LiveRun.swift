@@ -1,13 +1,13 @@
 #if Live
-import FaultlineExperiments
-import Foundation
-import NIOPosix
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRecordings
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
+import Foundation
+import NIOPosix
 
 /// A completed run of a scenario on real processes. It is checked afterward by replaying the recorded steps through
 /// the checkers.

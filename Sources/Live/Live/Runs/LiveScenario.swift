@@ -1,9 +1,9 @@
 #if Live
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarios
-import FaultlineWorld
 
 /// A scenario restricted to the features that real processes and TCP proxies support.
 package struct LiveScenario: Sendable {

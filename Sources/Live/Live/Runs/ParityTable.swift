@@ -1,7 +1,7 @@
 #if Live
-import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineRun
 
 /// A Markdown table that compares live and simulated runs of the same scenarios.
 package struct ParityTable {

@@ -1,9 +1,9 @@
 #if Live
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftHosting
 import FaultlineRaftKVProgram
-import FaultlineWorld
 
 /// The simulation that schedules the faults and client operations of a live run.
 typealias ControlSimulation = Simulation<ProcessStub, ActionCollector>

@@ -1,8 +1,8 @@
 #if Live
+import FaultlineEngine
+import FaultlinePrimitives
 import NIOCore
 import NIOPosix
-import FaultlinePrimitives
-import FaultlineWorld
 
 /// A proxied TCP connection whose bytes are delayed, held or dropped as directed by the control simulation.
 ///

@@ -1,12 +1,12 @@
 #if Live
-import FaultlineExperiments
-import FaultlineSystem
-import Foundation
 import FaultlineLiveHost
 import FaultlineLiveProtocol
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
+import FaultlineRun
+import FaultlineSystem
+import Foundation
 import Synchronization
 
 /// Benchmarks put operations on a three-node cluster with `fsync` enabled. For comparison, it also benchmarks the

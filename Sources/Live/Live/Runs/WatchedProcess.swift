@@ -1,5 +1,5 @@
 #if Live
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineSystem
 import Foundation
 import Synchronization

@@ -1,9 +1,9 @@
 #if Live
-import FaultlineCertificates
 import Crypto
-import Foundation
+import FaultlineCertificates
 import FaultlineIdentity
 import FaultlineLiveHost
+import Foundation
 import Synchronization
 import X509
 

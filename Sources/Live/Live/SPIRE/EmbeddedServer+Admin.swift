@@ -1,11 +1,11 @@
 #if Live
-import FaultlineCertificates
 import Crypto
+import FaultlineCertificates
+import FaultlineIdentity
+import FaultlineLiveProtocol
 import Foundation
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
-import FaultlineIdentity
-import FaultlineLiveProtocol
 import SwiftASN1
 import SwiftProtobuf
 import X509

@@ -1,9 +1,9 @@
 #if Live
 import FaultlineCertificates
-import Foundation
-import GRPCCore
 import FaultlineIdentity
 import FaultlineLiveProtocol
+import Foundation
+import GRPCCore
 import SwiftProtobuf
 
 extension EmbeddedServer {

@@ -1,10 +1,10 @@
 #if Live
 import FaultlineCertificates
+import FaultlineIdentity
 import Foundation
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import Hummingbird
-import FaultlineIdentity
 import NIOCore
 import NIOPosix
 import NIOSSL

@@ -1,6 +1,6 @@
 #if Live
-import FaultlineCertificates
 import Crypto
+import FaultlineCertificates
 import Foundation
 import SwiftASN1
 import X509

@@ -1,8 +1,8 @@
 #if Live
 import FaultlineCertificates
+import FaultlineIdentity
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
-import FaultlineIdentity
 import NIOCore
 import NIOSSL
 import Synchronization

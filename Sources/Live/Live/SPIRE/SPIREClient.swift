@@ -1,10 +1,10 @@
 #if Live
 import FaultlineCertificates
-import Foundation
-import GRPCCore
 import FaultlineIdentity
 import FaultlineLiveProtocol
 import FaultlinePrimitives
+import Foundation
+import GRPCCore
 import SwiftProtobuf
 import Synchronization
 

@@ -1,11 +1,11 @@
 #if Live
 import FaultlineCertificates
-import Foundation
-import GRPCCore
 import FaultlineIdentity
 import FaultlineLiveHost
 import FaultlineLiveProtocol
 import FaultlinePrimitives
+import Foundation
+import GRPCCore
 import SwiftProtobuf
 
 // Conversions between `Identity` types and SPIRE Server API messages.

@@ -1,6 +1,6 @@
 #if Live
-import GRPCCore
 import FaultlineLiveProtocol
+import GRPCCore
 import SwiftProtobuf
 
 typealias Empty = Google_Protobuf_Empty

@@ -1,11 +1,11 @@
 #if Live
 import FaultlineCertificates
-import Foundation
-import GRPCCore
 import FaultlineIdentity
 import FaultlineLiveProtocol
 import FaultlinePrimitives
 import FaultlineRPC
+import Foundation
+import GRPCCore
 
 /// A client for the SPIFFE Workload API.
 ///

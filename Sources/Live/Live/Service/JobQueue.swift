@@ -1,12 +1,12 @@
 #if Live
-import FaultlineExperiments
-import FaultlineSystem
-import Foundation
 import FaultlineLanguage
 import FaultlineLiveHost
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarioLanguage
+import FaultlineSystem
+import Foundation
 
 /// Runs jobs in submission order. Each job is a child process of this executable and has its own directory.
 package actor JobQueue {

@@ -1,7 +1,7 @@
 #if Live
-import Foundation
-import FaultlineSQL
 import FaultlineLiveHost
+import FaultlineSQL
+import Foundation
 
 /// A run or a sweep that was submitted to the service.
 struct Job: Codable, Equatable, Sendable {

@@ -1,8 +1,8 @@
 #if Live
-import GRPCCore
 import FaultlinePrimitives
-import SwiftProtobuf
 import FaultlineTelemetry
+import GRPCCore
+import SwiftProtobuf
 
 /// An API method with its gRPC name and HTTP path.
 struct Method: Sendable {

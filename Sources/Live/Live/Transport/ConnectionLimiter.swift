@@ -1,10 +1,10 @@
 #if Live
+import FaultlineTelemetry
 import NIOCore
 import NIOHTTP1
 import NIOHTTP2
 import NIOSSL
 import Synchronization
-import FaultlineTelemetry
 
 /// Limits the number of open connections to a server, closes idle or slow connections, and reports each rejection.
 final class ConnectionLimiter: Sendable {

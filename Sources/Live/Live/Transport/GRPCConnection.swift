@@ -1,9 +1,9 @@
 #if Live
+import FaultlineLiveHost
+import FaultlinePrimitives
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
-import FaultlineLiveHost
 import NIOCore
-import FaultlinePrimitives
 import SwiftProtobuf
 import Synchronization
 

@@ -1,8 +1,8 @@
 #if Live
 import AsyncHTTPClient
+import FaultlinePrimitives
 import Foundation
 import NIOCore
-import FaultlinePrimitives
 import SwiftProtobuf
 
 /// An HTTP client for one node, backed by an HTTP/1.1 connection pool or a single HTTP/2 connection. Each message

@@ -1,6 +1,6 @@
 #if Live
-import GRPCCore
 import FaultlineTelemetry
+import GRPCCore
 
 /// An error from a call to a live cluster or SPIRE server.
 public struct LiveError: Error, Codable, CustomStringConvertible {

@@ -1,8 +1,8 @@
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineWorld
 
 /// The client requests of the two baseline runs against which a run is compared. Both baselines use that run's seed
 /// and have remediation disabled.

@@ -1,6 +1,6 @@
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineWorld
 
 extension FaultAction {
   /// The source and destination hosts of a link fault or a one-way partition.

@@ -1,10 +1,10 @@
 import FaultlineControlLoop
+import FaultlineEngine
 import FaultlineGroups
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
-import FaultlineWorld
 
 /// Evaluates the control loops of a mesh. Compares their reports with the faults that were actually injected, which no
 /// node can see.

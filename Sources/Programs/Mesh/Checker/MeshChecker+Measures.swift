@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineGroups
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineWorld
 
 extension MeshChecker: ProgramChecker {
   package static func run(

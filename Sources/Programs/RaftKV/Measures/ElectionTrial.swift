@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftChecking
 import FaultlineScenarios
-import FaultlineWorld
 
 /// Runs a scenario to measure a single election. The run ends as soon as the election is decided. This saves time
 /// when reproducing published experiments, which consist of tens of thousands of elections.

@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineGroups
 import FaultlineNode
 import FaultlineOutcomes
@@ -6,7 +7,6 @@ import FaultlineRaft
 import FaultlineRaftChecking
 import FaultlineScenarios
 import FaultlineTelemetry
-import FaultlineWorld
 
 extension RaftObserver: ProgramChecker {
   package static func run(

@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineScenarios
-import FaultlineWorld
 
 /// Explains why a Raft cluster is stalled. If there is a leader, reports what blocks its progress. If there is
 /// none, reports the candidates and why other servers reject them.

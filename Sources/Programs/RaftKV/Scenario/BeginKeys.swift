@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftChecking
 import FaultlineScenarios
-import FaultlineWorld
 
 /// The keys of `initial_state`, which describes what the servers have stored when the run begins.
 extension RaftSettings.Begin {

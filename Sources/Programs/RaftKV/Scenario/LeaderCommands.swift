@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineWorld
 
 /// One part of a membership change: an action and the servers that it applies to.
 package struct MembershipPart: Hashable, Sendable {

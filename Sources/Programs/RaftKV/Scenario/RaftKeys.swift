@@ -1,8 +1,8 @@
+import FaultlineEngine
 import FaultlineHealing
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRaft
-import FaultlineWorld
 
 extension RaftSettings {
   /// Returns the scenario keys of the `raft` section.

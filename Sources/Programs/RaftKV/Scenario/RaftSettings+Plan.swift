@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineGroups
 import FaultlineHealing
 import FaultlineNode
@@ -6,7 +7,6 @@ import FaultlineRaft
 import FaultlineRaftHosting
 import FaultlineScenarios
 import FaultlineTelemetry
-import FaultlineWorld
 
 extension RaftSettings {
   /// The default CPU time of a request in a scenario with a `load` fault, which would otherwise have no effect.

@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineHealing
 import FaultlineLanguage
 import FaultlineNode
@@ -7,7 +8,6 @@ import FaultlineRaft
 import FaultlineRaftChecking
 import FaultlineScenarios
 import FaultlineWorkloads
-import FaultlineWorld
 
 /// The settings of the program `raft-kv`.
 package struct RaftSettings: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineSearch
 import Foundation
 

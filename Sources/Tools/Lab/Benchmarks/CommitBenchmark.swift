@@ -1,9 +1,9 @@
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
 
 /// Measures the cost of a commit with five nodes, 1 ms links, zero-latency disks, 64-byte commands, and up to eight
 /// clients with sessions. The client history is recorded.

@@ -1,5 +1,5 @@
 import Faultline
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineScenarioLanguage
 
 /// Compares nodes written against the public `Node` API with the equivalent built-in program.

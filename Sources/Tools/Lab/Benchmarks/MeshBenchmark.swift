@@ -1,5 +1,5 @@
-import FaultlineExperiments
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 

@@ -1,5 +1,5 @@
 import FaultlineCommandCore
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineScenarioLanguage
 
 /// Benchmarks running the bundled scenarios with all their checks, and parsing a large sweep.

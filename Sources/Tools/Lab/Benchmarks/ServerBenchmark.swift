@@ -1,4 +1,4 @@
-import FaultlineExperiments
+import FaultlineRun
 import FaultlineScenarioLanguage
 
 /// Benchmarks unmodified servers on virtual time. The simulator and the servers never run concurrently, so on an

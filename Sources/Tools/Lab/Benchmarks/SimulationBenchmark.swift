@@ -1,9 +1,9 @@
-import FaultlineExperiments
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
 
 /// Benchmarks whole simulations: the cost of an idle cluster, of digests, and of a fork.
 struct SimulationBenchmark: BenchmarkGroup {

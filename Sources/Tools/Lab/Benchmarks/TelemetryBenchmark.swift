@@ -1,8 +1,8 @@
-import FaultlineExperiments
-import FaultlineReports
+import FaultlineEngine
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineWorld
+import FaultlineText
 import Foundation
 
 /// Measures the overhead of recording spans and metrics, and the throughput of exporting them to files.

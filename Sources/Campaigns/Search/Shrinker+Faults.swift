@@ -1,0 +1,197 @@
+import FaultlineEngine
+import FaultlinePrimitives
+import FaultlineRun
+import FaultlineScenarios
+
+extension Shrinker {
+  /// Replaces the scenario's faults with their individual occurrences, using the times and hosts recorded in the
+  /// failing run. Each occurrence can then be removed without moving the others.
+  ///
+  /// The new scenario may behave differently if a fault had to wait for its target, such as a leader, because the
+  /// fault then started in the middle of an event. In that case, this step is retried when fewer faults remain.
+  mutating func resolveFaults() {
+    guard !hasResolvedFaults else { return }
+    let resolved = best.withResolvedFaults
+    hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
+  }
+
+  /// Tries to shorten the scenario by cutting off its beginning and keeping only the last few faults. Doing so
+  /// changes the run's random choices, so each candidate is also tried with other seeds.
+  mutating func trimStart() {
+    let failure = Instant.zero + best.scenario.duration
+    for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
+      let last = best.scenario.faults.filter { $0.moment < failure }.suffix(kept)
+      guard let first = last.first?.moment, first > .zero + .seconds(2) else { continue }
+      let late = best.scenario.with(faults: Array(last)).beginning(at: first - .seconds(1))
+      if acceptFirst([late] + reseeded(late, 48), "start time") != nil { return }
+    }
+  }
+
+  mutating func minimizeFaults() {
+    // A failure usually needs only one or two fault kinds, whose occurrences are spread over the run.
+    let all = best.scenario.faults
+    let kinds = Set(all.map { $0.actions[0].kind }).sorted()
+    if usesRealProcesses, kinds.count < all.count {
+      _ = minimize(kinds, "fault kinds") { scenario, kept in
+        scenario.with(faults: all.filter { kept.contains($0.actions[0].kind) })
+      }
+    }
+    _ = minimize(best.scenario.faults, "faults") { $0.with(faults: $1) }
+    minimizeBranches()
+  }
+
+  /// Removes unnecessary actions from repeating faults that could not be split into individual faults.
+  private mutating func minimizeBranches() {
+    for index in best.scenario.faults.indices {
+      guard case .repeating(let nemesis) = best.scenario.faults[index].schedule, nemesis.branches.count > 1 else {
+        continue
+      }
+      _ = minimize(nemesis.branches, "branches") { scenario, branches in
+        var scenario = scenario
+        var nemesis = nemesis
+        guard !branches.isEmpty else { return scenario }
+        nemesis.branches = branches
+        scenario.faults[index].schedule = .repeating(nemesis)
+        return scenario
+      }
+    }
+  }
+
+  /// Tries to simplify each fault by targeting fewer hosts, shortening its duration and rounding its times.
+  mutating func simplifyFaults() {
+    for index in best.scenario.faults.indices where shouldContinue {
+      guard case .once(let at, let until, let action) = best.scenario.faults[index].schedule else { continue }
+      func change(_ schedule: PlannedFault.Schedule) -> (Scenario) -> Scenario {
+        { scenario in
+          var scenario = scenario
+          scenario.faults[index].schedule = schedule
+          return scenario.with(faults: scenario.faults)
+        }
+      }
+      tryEach(action.smaller.map { change(.once(at: at, until: until, $0)) }, "fault targets")
+      guard case .once(let at, let until, let action) = best.scenario.faults[index].schedule, until > at else {
+        continue
+      }
+      let length = until - at
+      tryEach(
+        [length / 8, length / 2].filter { $0.count > 1_000_000 }.map {
+          change(.once(at: at, until: at + $0, action))
+        },
+        "fault durations")
+    }
+    tryEach(
+      [1_000_000_000, 100_000_000, 10_000_000, 1_000_000].map { unit in { $0.rounded(to: unit) } }, "fault times")
+    tryEach([100_000_000, 10_000_000, 1_000_000].map { unit in { $0.ending(onMultipleOf: unit) } }, "end time")
+  }
+
+  mutating func minimizeChoices() {
+    _ = minimize(best.scenario.choices, "choices") { scenario, choices in
+      var scenario = scenario
+      scenario.choices = choices
+      return scenario
+    }
+  }
+}
+
+extension RunResult {
+  /// A copy of the scenario that lists the faults actually injected in this run, with a separate one-time fault for
+  /// each occurrence.
+  package var withResolvedFaults: Scenario { scenario.with(faults: injections).withFaultsNumbered }
+
+  /// The faults that were injected in this run, ordered by time. Each occurrence of a repeating fault becomes a
+  /// separate one-time fault.
+  fileprivate var injections: [PlannedFault] {
+    let end = recording.readyAt + scenario.duration
+    let delay = recording.readyAt - Instant.zero
+    let injections = recording.faults.flatMap { fault in
+      fault.occurrences.compactMap { occurrence -> PlannedFault? in
+        guard let action = occurrence.action else { return nil }
+        // The duration of an operator action is its timeout, not its elapsed time.
+        let last = action.fault is any Action ? occurrence.due : occurrence.until ?? occurrence.due
+        let until = action.isInstant ? occurrence.from : min(last ?? end, end)
+        let at = (occurrence.trigger?.since ?? occurrence.from) - delay
+        let schedule = PlannedFault.Schedule.once(at: at, until: at + (until - occurrence.from), action)
+        var injection = PlannedFault(id: 0, name: "", schedule: schedule, trigger: occurrence.trigger?.definition)
+        injection.trigger?.timeout = nil
+        // These faults make random choices besides their hosts, which must stay the same.
+        if action.fault.makesChoices { injection.choiceKey = occurrence.choiceKey }
+        return injection
+      }
+    }
+    return injections.enumerated().sorted {
+      ($0.element.moment, $0.offset) < ($1.element.moment, $1.offset)
+    }.map(\.element)
+  }
+}
+
+extension PlannedFault {
+  fileprivate var moment: Instant {
+    switch schedule {
+    case .once(let at, _, _): at
+    case .repeating(let nemesis): nemesis.from
+    }
+  }
+}
+
+extension Scenario {
+  /// Returns the scenario with its faults replaced by `faults`. Fault IDs are preserved, because random choices
+  /// depend on them.
+  package func with(faults: [PlannedFault]) -> Scenario {
+    changed {
+      $0.faults = faults
+      $0.nameFaults()
+    }
+  }
+
+  /// A copy of the scenario in which each fault's ID is its position in the list. These are the default IDs, so the
+  /// YAML can omit them.
+  var withFaultsNumbered: Scenario {
+    changed {
+      for index in faults.indices { $0.faults[index].id = UInt32(index + 1) }
+      $0.nameFaults()
+    }
+  }
+
+  /// Returns the scenario with all times shifted so that `start` becomes time zero.
+  fileprivate func beginning(at start: Instant) -> Scenario {
+    let gone: Nanoseconds = start - Instant.zero
+    func moved(_ time: Instant) -> Instant { max(Instant.zero, time - gone) }
+    return changed {
+      $0.duration = $0.duration - gone
+      $0.healAt = moved($0.healAt)
+      if let workload = $0.workload {
+        $0.workload?.start = moved(workload.start)
+        $0.workload?.stop = max(moved(workload.stop), moved(workload.start) + Nanoseconds(1))
+        $0.workload?.only = nil
+      }
+      for index in $0.faults.indices {
+        guard case .once(let at, let until, let action) = $0.faults[index].schedule else { continue }
+        $0.faults[index].schedule = .once(at: moved(at), until: moved(until), action)
+      }
+      $0.nameFaults()
+    }
+  }
+
+  /// Returns a copy of the scenario with its duration rounded up to a multiple of `unit` nanoseconds.
+  fileprivate func ending(onMultipleOf unit: Int64) -> Scenario {
+    let end = Nanoseconds((duration.count + unit - 1) / unit * unit)
+    return changed {
+      if $0.healAt == .zero + duration { $0.healAt = .zero + end }
+      if $0.workload?.stop == .zero + duration { $0.workload?.stop = .zero + end }
+      $0.duration = end
+    }
+  }
+
+  /// The scenario with the times and lengths of its faults rounded to multiples of `unit`, in nanoseconds.
+  fileprivate func rounded(to unit: Int64) -> Scenario {
+    var scenario = self
+    func round(_ time: Instant) -> Instant { Instant(nanoseconds: (time.nanoseconds + unit / 2) / unit * unit) }
+    for index in faults.indices {
+      guard case .once(let at, let until, let action) = faults[index].schedule else { continue }
+      let length = max((until - at).count / unit * unit, until > at ? unit : 0)
+      scenario.faults[index].schedule = .once(
+        at: round(at), until: min(round(at) + Nanoseconds(length), .zero + duration), action)
+    }
+    return scenario.with(faults: scenario.faults)
+  }
+}

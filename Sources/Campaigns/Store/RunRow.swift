@@ -1,0 +1,56 @@
+import FaultlineEngine
+import FaultlineOutcomes
+import FaultlineText
+
+/// The stored result of one run in a sweep. It consists of one row of the `runs` table and the related rows of the
+/// child tables.
+package struct RunRow: Hashable, Sendable, Codable {
+  package struct Fault: Hashable, Sendable, Codable {
+    package let name: String
+    package let timed: Bool
+    package let occurrences: Int
+    package let bit: Bool
+    package let effects: ByName<MarkCount>
+
+    fileprivate init(_ fault: FaultRecord) {
+      name = fault.name
+      timed = fault.timed
+      occurrences = fault.occurrences.count
+      bit = fault.hadEffect
+      effects = ByName(fault.counts)
+    }
+  }
+
+  /// The summary of the run, excluding its faults, which are stored separately in `faults`.
+  package var summary: RunSummary
+  package let faults: [Fault]
+  /// The run's CPU time in nanoseconds. Like wall-clock time, it is host-dependent and nondeterministic.
+  package let cpuNS: Int64
+  /// The key that groups failures of the same kind, or nil if the run passed.
+  package let fingerprint: String?
+  /// A description of the outcome, or nil if the run passed without caveats.
+  package let sentence: String?
+
+  /// Creates the row for a completed run.
+  package init(_ summary: RunSummary, fingerprint: String?, cpuNS: Int64) {
+    self.summary = summary
+    // A sweep does not store these fields, so a worker need not send them.
+    self.summary.faults = []
+    self.summary.incidents = []
+    self.summary.violations = []
+    self.summary.description = ""
+    faults = summary.faults.map(Fault.init)
+    self.cpuNS = cpuNS
+    self.fingerprint = fingerprint
+    sentence = summary.remark
+  }
+
+  /// Creates the row for a run whose worker process crashed, hung or ran out of memory.
+  package init(seed: UInt64, endedAs verdict: Verdict, fingerprint: String, sentence: String) {
+    summary = RunSummary(seed: seed, verdict: verdict)
+    faults = []
+    cpuNS = 0
+    self.fingerprint = fingerprint
+    self.sentence = sentence
+  }
+}

@@ -1,0 +1,341 @@
+import FaultlineEngine
+import FaultlineHistories
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+
+/// Evaluates a scenario's expectations for a finished run.
+struct ExpectationEvaluator {
+  let clients: ClientMeasures
+  /// The self-healing report; nil if the program does not repair faults.
+  let healing: HealingReport?
+  /// The evaluation of the group; nil if the scenario does not ask for one.
+  let group: GroupStudy?
+  /// Whether a search generated the faults.
+  let hasRandomFaults: Bool
+  let violations: [Violation]
+  /// Whether a process was stopped because it exceeded one of Faultline's own limits.
+  let hitLimit: Bool
+  let figures: [Figures]
+  /// The items, such as rumors or changes, whose propagation was tracked.
+  let spreads: [Spread]
+  /// The subset of `spreads` that every node in `liveNodes` must have received.
+  let requiredSpreads: [Spread]
+  let spreadTerms: SpreadTerms
+  /// The nodes that are up at the end of the run. If `core` is set, only nodes in `core` are included.
+  let liveNodes: [Int]
+  /// The nodes that were healed while the others remained faulty; nil if all nodes heal.
+  let core: [Int]?
+  /// The reason why the cluster made no progress; nil unless client operations took too long to succeed again after
+  /// the faults.
+  let stall: Stall?
+  let marks: [MarkCount]
+  let evaluation: HistoryEvaluation
+  private var history: History { evaluation.history }
+  /// The result of the linearizability check; nil if the scenario does not expect linearizability.
+  let linearizability: Linearizability.Verdict?
+  /// The report on real processes; nil for simulated programs.
+  let processes: ProcessReport?
+  var health: [HealthRecord] { processes?.health ?? [] }
+
+  func findings() -> [Finding] {
+    let evidence = EvidenceCollector(clients: clients, history: history, processes: processes)
+    return clients.scenario.expectations.map { finding($0).supported(by: evidence.collect(for: $0)) }
+  }
+
+  /// The findings for a run that stopped early. Only safety can be evaluated; all other expectations are listed as
+  /// inconclusive.
+  func findings(stoppedAt end: Instant) -> [Finding] {
+    clients.scenario.expectations.map { expectation in
+      if case .safety = expectation, !hitLimit || !violations.isEmpty { return safety }
+      return Finding(
+        name: expectation.name, outcome: .inconclusive, detail: "not checked: the run ended at \(text(end - .zero))"
+      )
+    }
+  }
+
+  private func finding(_ expectation: Scenario.Expectation) -> Finding {
+    switch expectation {
+    case .safety: safety
+    case .linearizable: linearizable
+    case .readYourWrites: session(.readYourWrites)
+    case .monotonicReads: session(.monotonicReads)
+    case .monotonicWrites: session(.monotonicWrites)
+    case .committedReads: session(.committedReads)
+    case .isolation(let isolationCriterion): evaluation.finding(on: isolationCriterion)
+    case .equalReplicas:
+      Finding(
+        expectation.name,
+        clients.scenario.workload?.operations.base.compareReplicas(
+          in: clients.recording.history, from: processes?.settling?.lastRound ?? RequestID.firstFinal)
+          ?? .inconclusive(""))
+    case .recovers(let bound, let operations): recovers(within: bound, operations)
+    case .converges(let bound): converges(within: bound)
+    case .heals(let kinds, let bound) where healing != nil: heals(kinds, within: bound)
+    case .heals(let kinds, let bound):
+      group?.redundancy?.finding(healing: kinds, within: bound) ?? unknownMembers(expectation)
+    case .available(let grace, _): group?.availability.finding(grace: grace) ?? unknownMembers(expectation)
+    case .redundancy(let bound):
+      group?.redundancy?.finding(within: bound, hasRandomFaults: hasRandomFaults) ?? unknownMembers(expectation)
+    case .measure(let bound): measure(bound)
+    case .eventually(let check): eventually(check)
+    case .sometimes(let awaited): sometimes(awaited)
+    }
+  }
+
+  private func unknownMembers(_ expectation: Scenario.Expectation) -> Finding {
+    Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked: the members were not recorded")
+  }
+
+  /// Reports how many of the expected rare events occurred in this run. The expectation as a whole spans many runs,
+  /// so it is evaluated separately, by `Sometimes`.
+  private func sometimes(_ awaited: [Scenario.Mark]) -> Finding {
+    let met = awaited.count { mark in marks.contains { $0.name == mark.name && $0.count > 0 } }
+    return Finding(
+      name: "sometimes", outcome: .passed,
+      detail:
+        "\(met) of \(awaited.count) events happened in this run; a verdict needs at least "
+        + "\(HumanFormat.count(UInt64(Sometimes.minSeeds))) seeds"
+    )
+  }
+
+  private var safety: Finding {
+    guard let first = violations.first else {
+      let checked = evaluation.remark.isEmpty ? "" : "; \(evaluation.remark)"
+      return Finding(name: "safety", outcome: .passed, detail: "no invariant was violated\(checked)")
+    }
+    return Finding(name: "safety", outcome: .violated, detail: "\(first.invariant) was violated")
+  }
+
+  private var linearizable: Finding {
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: "linearizable", outcome: outcome, detail: detail)
+    }
+    switch linearizability {
+    case .linearizable?:
+      let left = history.operations.count {
+        $0.function == .read && $0.outcome == .ok && $0.consistency != .linearizable
+      }
+      guard Linearizability.canFail(history) else {
+        return found(
+          .inconclusive,
+          !Linearizability.isWritten(history)
+            ? "not checked: nothing was written, so all reads saw an empty store"
+            : left > 0
+              ? "not checked: all \(HumanFormat.count(UInt64(left), "read")) used a mode that does not guarantee "
+                + "current values, such as `stale`"
+              : "not checked: no read succeeded, and writes alone are always linearizable")
+      }
+      let caveat =
+        left > 0 ? "; not checked: \(HumanFormat.count(UInt64(left), "read")) in weaker modes such as `stale`" : ""
+      return found(.passed, "the history is linearizable\(caveat)")
+    case .violated(let explanation)?: return found(.violated, explanation.sentence)
+    case .unexplained(let call)?: return found(.violated, call.unexplained)
+    case .inconclusive?, nil: return found(.inconclusive, "the linearizability check exhausted its budget")
+    }
+  }
+
+  private func eventually(_ check: EventualCheck) -> Finding {
+    let (outcome, detail): (Finding.Outcome, String) =
+      switch processes?.settling?.commands[check] {
+      case .passed(let time): (.passed, "the command succeeded after \(text(time))")
+      case .failed(let reason): (.violated, "no success within \(text(check.within)): \(reason)")
+      case .couldNotRun(let reason): (.inconclusive, "not checked: \(reason)")
+      case nil: (.inconclusive, "not checked: the run ended before the settle phase")
+      }
+    return Finding(name: "eventually", outcome: outcome, detail: detail)
+  }
+
+  private func session(_ guarantee: SessionGuarantee) -> Finding {
+    let name = guarantee.rawValue.map { $0 == "-" ? "_" : $0 }
+    switch guarantee.check(history) {
+    case .passed: return Finding(name: String(name), outcome: .passed, detail: "satisfied for every client")
+    case .violated(let sentence): return Finding(name: String(name), outcome: .violated, detail: sentence)
+    case .unchecked:
+      let reads = history.operations.filter { $0.function == .read && $0.outcome == .ok }
+      let reason =
+        reads.isEmpty
+        ? "no read succeeded"
+        : reads.allSatisfy { $0.consistency == .stale }
+          ? "all reads were stale reads, which this guarantee does not cover"
+          : guarantee == .committedReads
+            && history.operations.contains { $0.function == .append || $0.function == .add }
+            ? "this guarantee applies to single values, and the workload writes lists or sets"
+            : reads.contains { $0.index > 0 } ? guarantee.uncheckedReason : "no response has a log index"
+      return Finding(name: String(name), outcome: .inconclusive, detail: "not checked: \(reason)")
+    }
+  }
+
+  func text(_ duration: Nanoseconds) -> String { HumanFormat.duration(duration.count) }
+
+  private func converges(within bound: Nanoseconds) -> Finding {
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: "converges", outcome: outcome, detail: detail)
+    }
+    guard let heal = clients.lastHeal else {
+      return found(.inconclusive, "a fault was still active when the run ended")
+    }
+    guard heal < clients.end else { return found(.inconclusive, "not checked: the last fault ended with the run") }
+    guard !liveNodes.isEmpty else { return found(.inconclusive, "not checked: no node was up when the run ended") }
+    guard !spreads.isEmpty else {
+      return spreadTerms.nothing.map { found(.passed, $0) }
+        ?? found(.inconclusive, "there was no \(spreadTerms.item) to spread")
+    }
+    if let lost = figures.first(where: { $0.measure == spreadTerms.lost })?.value(.max), lost > 0 {
+      let gone = "lost: no node has \(lost == 1 ? "it" : "them") anymore"
+      return found(
+        .violated,
+        "\(HumanFormat.count(UInt64(lost), "acknowledged \(spreadTerms.item)")) \(lost == 1 ? "is" : "are") \(gone)"
+      )
+    }
+    var slowest = Nanoseconds.zero
+    var undecided = 0
+    for spread in requiredSpreads {
+      for node in liveNodes {
+        let reached = spread.knownAt[node]
+        // A node can also restart without a fault, such as after a failed write, and must then relearn the item.
+        let start = clients.recording.lastStarts[node]
+        let from = max(heal, spread.begunAt, reached ?? .never < start ? .zero : start)
+        let time = (reached ?? clients.end) - from
+        if time > bound {
+          if spread.isAcknowledged, spread.knownAt.allSatisfy({ $0 == nil }) {
+            let what = spreadTerms.name(spread, clients.recording.processes)
+            return found(
+              .violated,
+              "no node has \(what), which was acknowledged \(text(clients.end - spread.begunAt)) before the end")
+          }
+          let what = reached == nil ? "needed more than" : "needed"
+          let name = clients.recording.processes[node]
+          return found(
+            .violated,
+            "\(name) \(what) \(text(time)) to learn \(spreadTerms.name(spread, clients.recording.processes)), "
+              + "expected within \(text(bound))")
+        }
+        if reached == nil { undecided += 1 } else { slowest = max(slowest, time) }
+      }
+    }
+    guard undecided == 0 else {
+      return found(.inconclusive, "the run ended while some \(spreadTerms.item)s were still spreading")
+    }
+    return found(.passed, "every live node knew \(spreadTerms.everything) within \(text(slowest))")
+  }
+
+  private func measure(_ bound: Scenario.MeasureBound) -> Finding {
+    let name = bound.measure.name + bound.operations.nameSuffix
+    let limit = bound.bound.number
+    let figures = bound.operations == .all ? figures : clients.clientFigures(of: bound.operations)
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: name, outcome: outcome, detail: detail)
+    }
+    let observed = figures.first { $0.measure == bound.measure }
+    let isWithinLimit = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
+    if bound.measure == .unavailability, bound.direction == .atMost, isWithinLimit,
+      let pause = unobserved(beyond: bound)
+    {
+      return found(
+        .inconclusive,
+        "not checked: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
+    }
+    guard let observed, let range = observed.range(bound.statistic) else {
+      // The service was used and had no outage of `minOutage` or longer, so any limit of at least that length
+      // is satisfied.
+      let shortest = ClientMeasures.minOutage
+      if bound.measure == .unavailability, bound.direction == .atMost, limit >= Double(shortest.count),
+        figures.contains(where: { $0.measure == .availability && $0.count > 0 })
+      {
+        let seen =
+          observed?.resolution.map { "no outage was seen, and clients paused for up to \(bound.text($0))" }
+          ?? "always below \(text(shortest))"
+        return found(.passed, "\(seen), expected at most \(bound.text(limit))")
+      }
+      return found(.inconclusive, "nothing was observed")
+    }
+    let least = range.lowerBound
+    let greatest = range.upperBound
+    let isUpperBound = bound.direction == .atMost
+    var outcome: Finding.Outcome =
+      if isUpperBound ? greatest <= limit : least >= limit {
+        .passed
+      } else if isUpperBound ? least > limit : greatest < limit {
+        .violated
+      } else { .inconclusive }
+    let statistic = bound.measure.unit == .duration ? "\(bound.statistic.rawValue) " : ""
+    let shown = observed.unfinished.isEmpty ? greatest : least
+    let value = HumanFormat.figure(shown, unit: bound.measure.unit.rawValue, besides: limit)
+    var qualifier = ""
+    if !observed.unfinished.isEmpty, least < greatest {
+      let left = HumanFormat.count(UInt64(observed.unfinished.count))
+      qualifier =
+        " or more (\(left) of \(observed.count + observed.unfinished.count) were unfinished at the end of the run)"
+    } else if least < greatest {
+      qualifier = " (at least \(bound.text(least)) at this rate of operations)"
+    }
+    if bound.measure == .unavailability, isUpperBound, outcome == .passed, hasOpenOutage(of: bound.operations) {
+      outcome = .inconclusive
+      qualifier = " or more (the last outage had not ended when the clients stopped)"
+    }
+    return found(
+      outcome,
+      "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))")
+  }
+
+  /// Returns the length of the longest period in which real clients were idle, if it exceeds `bound`, and otherwise
+  /// nil. An outage that violates the bound could go unnoticed during such a period.
+  private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
+    guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
+    let pause = clients.longestUnobserved(
+      clients.operations.filter { bound.operations.contains($0.name.description) })
+    return Double(pause.count) > bound.bound.number ? pause : nil
+  }
+
+  private func hasOpenOutage(of kinds: Scenario.Operations) -> Bool {
+    clients.outages(of: clients.operations.filter { kinds.contains($0.name.description) }).contains(where: \.isOpen)
+  }
+}
+
+extension Scenario.Expectation {
+  /// The expectation's key in a scenario's `expect`.
+  package var name: String {
+    switch self {
+    case .safety: "safety"
+    case .linearizable: "linearizable"
+    case .readYourWrites: "read_your_writes"
+    case .monotonicReads: "monotonic_reads"
+    case .monotonicWrites: "monotonic_writes"
+    case .committedReads: "committed_reads"
+    case .isolation(let isolationCriterion): isolationCriterion.name
+    case .equalReplicas: "equal_replicas"
+    case .recovers: "recovers"
+    case .converges: "converges"
+    case .heals: "heals"
+    case .available: "available"
+    case .redundancy: "redundancy"
+    case .measure(let bound): bound.measure.name
+    case .eventually: "eventually"
+    case .sometimes: "sometimes"
+    }
+  }
+}
+
+extension Scenario.Bound {
+  /// The limit in the measure's unit: a count, nanoseconds, or percent.
+  fileprivate var number: Double {
+    switch self {
+    case .count(let count): Double(count)
+    case .duration(let duration): Double(duration.count)
+    case .share(let share): 100 * share.double
+    }
+  }
+}
+
+extension Scenario.MeasureBound {
+  fileprivate func text(_ value: Double) -> String {
+    switch measure.unit {
+    case .count: HumanFormat.count(UInt64(value))
+    case .duration: HumanFormat.duration(Int64(value))
+    case .share: HumanFormat.percent(value)
+    }
+  }
+}

@@ -1,0 +1,25 @@
+import FaultlineEngine
+import FaultlineScenarios
+
+/// An operation on a simulation that is generic over the program type.
+protocol SimulationVisitor {
+  associatedtype Outcome
+  func visit<P, C: ProgramChecker>(_ simulation: inout Simulation<P, C>) -> Outcome where C.Watched == P
+}
+
+extension Scenario {
+  /// Builds the simulation for the scenario's program and passes it to `visitor`.
+  ///
+  /// - Parameter eventRecording: the level of detail at which events are recorded.
+  func simulate<Visitor: SimulationVisitor>(
+    seed: UInt64, _ telemetry: TelemetryPlan = .off, digests: Bool = true,
+    eventRecording: EventRecording = .nothing, for visitor: Visitor
+  ) -> Visitor.Outcome {
+    func simulate<S: ProgramSettings>(_ program: S) -> Visitor.Outcome {
+      var simulation = program.simulation(
+        of: self, seed: seed, telemetry, digests: digests, eventRecording: eventRecording)
+      return visitor.visit(&simulation)
+    }
+    return simulate(cluster.program.settings)
+  }
+}

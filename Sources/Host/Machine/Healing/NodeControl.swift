@@ -1,0 +1,175 @@
+import FaultlineEngine
+import FaultlinePrimitives
+
+/// An operator step that a manager has ordered. It runs as a task of the target node.
+final class NodeOrder: HostTask {
+  enum Outcome: Equatable {
+    case done
+    case failed(String)
+  }
+
+  private static let requestTimeout = Nanoseconds.seconds(5)
+
+  /// The step; nil if the order only tests whether the node is available.
+  fileprivate let step: OperatorStep?
+  fileprivate let sender: Int
+  fileprivate let target: Int
+  /// The outcome as the sender knows it; nil while the order is in progress.
+  fileprivate(set) var outcome: Outcome?
+  fileprivate var outcomeOnTarget: Outcome?
+  fileprivate var isDelivered = false
+  var isCanceled = false
+  private(set) var deadline = Instant.zero
+  private let values: [String: String]
+  private var command: RepeatingCommand?
+  private var call: HTTPCall?
+
+  /// Sends an order. `values` defines additional placeholders.
+  init(_ step: OperatorStep?, _ values: [String: String] = [:], to target: Int, from host: MachineHost) {
+    self.step = step
+    self.values = values
+    self.target = target
+    sender = host.index
+    host.lifecycle.control.orders.append(self)
+  }
+
+  func advance(on host: MachineHost) throws -> Bool {
+    if let step, !isCanceled, outcomeOnTarget == nil { outcomeOnTarget = try perform(step, on: host) }
+    guard isCanceled || outcomeOnTarget != nil else { return true }
+    end(on: host)
+    return false
+  }
+
+  func end(on host: MachineHost) {
+    call?.close(on: host)
+    command = nil
+    outcomeOnTarget = outcomeOnTarget ?? .failed("\(host.name) went down")
+  }
+
+  private func perform(_ step: OperatorStep, on host: MachineHost) throws -> Outcome? {
+    let isNew = deadline == .zero
+    switch step.kind {
+    case .run:
+      command = command ?? RepeatingCommand(step, values)
+      let result = try command?.advance(on: host)
+      deadline = command?.deadline ?? .never
+      guard let result, result.failure == nil || !step.retries else { return nil }
+      return result.failure.map(Outcome.failed) ?? .done
+    case .http:
+      if isNew { deadline = host.clock + Self.requestTimeout }
+      call = call ?? HTTPCall(step.request, values, until: deadline, on: host)
+      guard let result = call?.poll(on: host) else { return nil }
+      if case .failure(let failure) = result { return .failed(failure.reason) } else { return .done }
+    case .wait:
+      if isNew { deadline = host.clock + step.time }
+      return deadline <= host.clock ? .done : nil
+    case .stop:
+      guard host.role is ServerNode else { return .failed("\(host.name) has no server") }
+      if isNew {
+        deadline = .never
+        host.orderedStop = ServerStop(signal: step.signal.number, within: step.time)
+        host.wake()
+      }
+      return host.service == .stopped ? .done : nil
+    case .wipe:
+      guard host.service == .stopped else { return .failed("the server of \(host.name) must be stopped first") }
+      host.wipe()
+      return .done
+    case .signal, .files: return host.apply(step, values).map(Outcome.failed) ?? .done
+    case .start, .retire: preconditionFailure("the simulation must handle these steps itself")
+    }
+  }
+}
+
+/// Carries orders from managers to nodes, like SSH or a node agent. An order takes no time to travel, but fails if
+/// the node is down, paused, or partitioned from the manager.
+final class NodeControl {
+  fileprivate var orders: [NodeOrder] = []
+  var variantNames: [String] = []
+
+  /// Delivers new orders and their outcomes. Called between events.
+  func advance(_ simulation: inout MachineSimulation, _ hosts: [MachineHost]) {
+    guard !orders.isEmpty else { return }
+    for order in orders where !order.isCanceled && (!order.isDelivered || order.outcomeOnTarget != nil) {
+      let target = hosts[order.target]
+      // A node that was retired is lost, unlike a spare that has never been started.
+      let exists = !target.faults.isAbsent || target.firstStart == nil
+      if order.sender != order.target, !exists || !simulation.canReach(order.target, from: order.sender) {
+        order.outcome = .failed("\(target.name) is unreachable")
+      } else {
+        order.outcome = order.outcomeOnTarget ?? deliver(order, to: target, &simulation)
+      }
+      if order.outcome != nil, simulation.isUp(order.sender) { simulation.wake(order.sender) }
+    }
+    orders.removeAll { $0.isCanceled || $0.outcome != nil }
+  }
+
+  private func deliver(_ order: NodeOrder, to target: MachineHost, _ simulation: inout MachineSimulation)
+    -> NodeOrder.Outcome?
+  {
+    order.isDelivered = true
+    guard let step = order.step else { return .done }
+    if step.kind == .start {
+      guard target.faults.isAbsent || target.orderedStop != nil else { return .done }
+      target.orderedStop = nil
+      // `${peers}` must reflect a membership change that the manager has just made.
+      target.startDelay = target.lifecycle.membership.map { $0.settings.interval * 3 / 2 }
+      simulation.startServer(of: order.target, variant: step.variantName.flatMap(variantNames.firstIndex))
+      return .done
+    }
+    guard !target.faults.isAbsent else {
+      return [.stop, .wipe].contains(step.kind) ? .done : .failed("\(target.name) is absent")
+    }
+    target.tasks.append(order)
+    // If the server has exited by itself, this also ends its restart delay.
+    simulation.wake(order.target)
+    return nil
+  }
+}
+
+/// Orders the steps of a list one after another, until one fails or the deadline passes.
+final class StepSequence {
+  let deadline: Instant
+  private var steps: ArraySlice<OperatorStep>
+  private let node: Int
+  private let leader: Int
+  private let values: [String: String]
+  private var order: NodeOrder?
+
+  init(
+    _ steps: [OperatorStep], for node: Int, _ known: KnownMembership, until deadline: Instant, on host: MachineHost
+  ) {
+    self.steps = steps[...]
+    self.node = node
+    self.deadline = deadline
+    leader = known.leader ?? known.members.first { $0.node != node }?.node ?? node
+    let subject = host.cluster.placeholders(of: node)
+    values = [
+      "node": host.cluster.names[node], "node.ip": subject["ip"] ?? "", "node.id": known[node]?.id ?? "",
+      "leader": host.cluster.names[leader],
+    ]
+  }
+
+  /// Returns the outcome; nil while a step is in progress.
+  func poll(on host: MachineHost) -> NodeOrder.Outcome? {
+    if case .failed? = order?.outcome { return order?.outcome }
+    let isIdle = order == nil || order?.outcome == .done
+    if isIdle, steps.isEmpty { return .done }
+    guard host.clock < deadline else {
+      cancel()
+      return .failed("the steps did not end in time")
+    }
+    guard isIdle, let step = steps.popFirst() else { return nil }
+    let target =
+      switch step.target {
+      case _ where step.kind == .http || step.kind == .wait: host.index
+      case .manager: host.index
+      case .leader: leader
+      case .node: node
+      }
+    order = NodeOrder(step, values, to: target, from: host)
+    return nil
+  }
+
+  func cancel() { order?.isCanceled = true }
+}

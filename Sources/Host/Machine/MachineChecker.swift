@@ -1,0 +1,220 @@
+import FaultlineEngine
+import FaultlineGroups
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineTelemetry
+
+/// Checks that the processes start and keep running. The workload checks the client history separately.
+package struct MachineChecker: ProgramChecker {
+  package typealias Watched = MachineProgram
+
+  private var report = ProcessReport()
+  /// The observer of Maelstrom messages, or nil if the run does not use the Maelstrom protocol.
+  private var maelstrom: MaelstromObserver?
+  /// The names of the servers whose setup command is running, keyed by process index.
+  private var settingUp: [Int: String] = [:]
+  private var ledger = ObservationCollector()
+  /// The hosts that synced data outside their simulated disks, where a power loss cannot affect it.
+  private var hostsWithOffDiskData: [(host: MachineHost, sentence: String)] = []
+  private var readyAt: Instant?
+  /// The node that most recently claimed leadership. `claims` holds the epoch of each node's last claim.
+  private var leader: Int?
+  private var claims: [Int: UInt64] = [:]
+  /// An arbitrary host, used to access the state that all hosts share.
+  private var host: MachineHost?
+  /// Nil unless the scenario has a `membership`.
+  var groupRecorder: GroupRecorder?
+  package var group: GroupRecord? { groupRecorder?.record }
+  package var processes: ProcessReport? { report }
+  package var violations: [Violation] { report.violations }
+  package var isViolated: Bool { report.endsRun }
+
+  init(_ maelstrom: MaelstromObserver? = nil) { self.maelstrom = maelstrom }
+
+  package mutating func observe(
+    _ input: Input<Watched>, effects: borrowing Effects<Watched>, program: borrowing Watched, process: Int,
+    at now: Instant
+  ) {
+    let host = program.host
+    self.host = host
+    if readyAt == nil, host.lifecycle.isReady { readyAt = now }
+    if process < host.cluster.nodes {
+      observeServer(input, on: host, at: now)
+    } else {
+      observeClient(input, effects, on: host, at: now)
+    }
+    groupRecorder?.observe(host, at: now)
+    for violation in groupRecorder?.takeViolations() ?? [] {
+      report.violate(violation.invariant, on: violation.process, at: now, violation.detail)
+    }
+    ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
+    if host.capturesPackets { capture(effects, at: now) }
+    for var point in exchange(&host.observer.crashPoints, with: []) {
+      point.at = .zero + (now - (readyAt ?? now))
+      report.crashPoints.append(point)
+    }
+    report.observations += exchange(&host.observer.observations, with: []).map {
+      ProcessObservation($0, on: process, at: now)
+    }
+    if let probes = host.observer.probes { report.files = probes.files }
+    if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
+    report.startedFiles.formUnion(host.startedFiles)
+    for (process, sentence) in host.approximations {
+      report.note(approximation: sentence, by: process, on: host.name)
+      if sentence.hasPrefix(VirtualMachine.syncOutsideDiskPrefix) { hostsWithOffDiskData.append((host, sentence)) }
+    }
+    if report.nondeterminismReason == nil, let nondeterminism = host.nondeterminism {
+      report.nondeterminismReason = "\(host.name) \(nondeterminism)"
+    }
+    if report.remark == nil, host.failure == nil, host.recentOutput.hasRejectedCertificate {
+      report.remark =
+        "\(host.name) logged that a certificate is not yet valid; set the run's date with `clocks.start`"
+    }
+    if let failure = host.failure { record(failure, of: process, at: now) }
+    checkExits(at: now, isAtEnd: false)
+    if let failure = host.lifecycle.failure { report.giveUp(failure) }
+    maelstrom?.observe(input, effects, host, at: now, &report)
+  }
+
+  private mutating func record(_ failure: ProcessFailure, of process: Int, at now: Instant) {
+    guard let host else { return }
+    let detail = "\(host.cluster.names[process]) \(host.secrets.sanitized(failure.detail))"
+    switch failure.cause {
+    case .program(let invariant):
+      report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
+    case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
+    case .limit(let limit): report.hit(limit: limit, at: now, detail)
+    }
+  }
+
+  /// Reports a member whose server has exited although it was not removed.
+  private mutating func checkExits(at now: Instant, isAtEnd: Bool) {
+    guard let membership = host?.lifecycle.membership else { return }
+    membership.advance(to: now)
+    if let exit = membership.takeUnexplainedExit(isAtEnd: isAtEnd) { record(exit.failure, of: exit.node, at: now) }
+  }
+
+  private mutating func observeServer(_ input: Input<Watched>, on host: MachineHost, at now: Instant) {
+    let hasStarted = if case .started = input { true } else { host.stepObservations.hasStartedServer }
+    if hasStarted {
+      host.startedAt = now
+      host.hasRestarted = readyAt.map { now > $0 } ?? false
+      host.ledger.witness?.observeServerStart(at: now)
+      report.lastServerStart = now
+    }
+    guard let status = host.role?.status, status.has(0) else { return }
+    guard claims.updateValue(status.epoch, forKey: host.index) != status.epoch else { return }
+    if readyAt != nil, leader != nil, leader != host.index { report.failovers += 1 }
+    leader = host.index
+  }
+
+  private func observeClient(
+    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
+  ) {
+    if case .request(let request, let operation) = input {
+      host.ledger.begin(operation, request, by: host.index, at: now)
+    }
+    effects.items.forEachBorrowed { effect in
+      switch effect {
+      case .begin(let request, let operation): host.ledger.begin(operation.value, request, by: host.index, at: now)
+      case .reply(let request, let outcome): host.ledger.end(request, with: outcome)
+      case .send(.packet(let message), _, _, _):
+        if [.syn, .datagram].contains(message.packet.kind) { host.ledger.lastDials[host.index] = now }
+      default: break
+      }
+    }
+  }
+
+  private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
+    if report.capture.isEmpty { report.capture = PacketCapture.header }
+    effects.items.forEachBorrowed { effect in
+      guard case .send(.packet(let message), _, _, _) = effect else { return }
+      report.capture += PacketCapture.records(of: message.packet, at: now)
+    }
+  }
+
+  package mutating func observeCrash(process: Int, at now: Instant) {
+    settingUp[process] = nil
+    groupRecorder?.observeCrash(of: NodeID(UInt32(process)), at: now)
+    host?.ledger.dropOperations(of: process)
+    host?.ledger.witness?.observeCrash()
+    maelstrom?.observeCrash(of: process)
+  }
+
+  package mutating func observeDataLoss(process: Int) {}
+
+  package mutating func finish(at end: Instant) {
+    checkExits(at: end, isAtEnd: violations.isEmpty)
+    if let host, host.lifecycle.isReady,
+      let reason = host.lifecycle.membership?.inconclusiveReason ?? host.lifecycle.healing?.inconclusiveReason
+    {
+      report.inconclusiveReasons.append(host.secrets.sanitized(reason))
+    }
+    if let host, host.ledger.isComplete { report.settling = host.ledger.report }
+    if let host { report.unreachedTriggers = host.triggers.inconclusiveReasons { host.cluster.names[$0.index] } }
+    report.inconclusiveReasons +=
+      (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons
+      + (host?.lifecycle.inconclusiveReasons ?? [])
+    report.inconclusiveReasons += host?.lifecycle.volumes.inconclusiveReasons ?? []
+    if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.hasLostPower) {
+      report.inconclusiveReasons.append(
+        "\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
+    }
+    if let notReadyReason = host?.lifecycle.notReadyReason { report.giveUp(notReadyReason) }
+    guard violations.isEmpty, let (_, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
+    report.giveUp(
+      "\(name) never started its server, because its setup command was still running when the run ended")
+  }
+
+  package func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation? {
+    host?.lifecycle.healing?.settings.healer.externalPolicy?.violationIfUnused(at: end)
+  }
+
+  package static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64)
+    -> StopReason
+  {
+    guard let system = simulation.plan.system as? MachineSystem else {
+      preconditionFailure("real programs require a MachineSystem")
+    }
+    let phases = system.phases
+    let control = system.hosts[0].lifecycle.control
+    for _ in 0..<budget {
+      let stop = simulation.run(until: end, budget: 1)
+      control.advance(&simulation, system.hosts)
+      let isAtEnd = stop == .reached && simulation.now == simulation.end
+      if isAtEnd || stop == .budget && phases.hasNewCompletions { phases.advance(&simulation) }
+      guard stop == .budget else { return stop }
+    }
+    return .budget
+  }
+
+  // MARK: Measures
+
+  package var spreads: [Spread] { maelstrom?.replicas.spreads ?? [] }
+
+  /// Whether a change must reach every node, which is the case once it is acknowledged or visible on any node.
+  package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
+    spread.isAcknowledged || nodes.contains { spread.knownAt[$0] != nil }
+  }
+
+  package static var spreadTerms: SpreadTerms {
+    SpreadTerms(item: "change", everything: "every change") { spread, _ in
+      spread.number == ReplicatedValue.counterSpreadID ? "the final value" : "\(spread.number)"
+    }
+  }
+
+  package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
+    maelstrom?.figures(live: live, history, until: end) ?? [
+      Figures(.automaticRestarts, [Double(report.exits.count)])
+    ]
+  }
+
+  package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
+    guard maelstrom == nil else { return Spread.abstraction(spreads, conditions) }
+    // Omit the epoch: for a server it is a timestamp, which would make every state unique.
+    return zip(programs, conditions).map { UInt64($0.status.tags) << 1 | ($1 == .up ? 1 : 0) }
+  }
+}

@@ -1,0 +1,242 @@
+import FaultlineEngine
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineSockets
+import FaultlineStorage
+import FaultlineTelemetry
+import FaultlineWorkloads
+
+/// Runs unmodified programs, each on its own simulated host. Each host has a role: a TCP or UDP server or client,
+/// or a Maelstrom node, client or service.
+package struct MachineProgram: Program {
+  package typealias Message = MachineMessage
+  package typealias Record = DirectoryRecord
+  package typealias Requests = Generator
+
+  package static let tags = [Tag("leader", bit: 0), Tag("follower", bit: 1)]
+
+  /// The host that holds all of the program's state. It is a reference type because real processes cannot be
+  /// copied.
+  let host: MachineHost
+  /// Creates the host's role for each incarnation.
+  let role: @Sendable () -> any HostRole
+
+  package mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>) {
+    host.step(input, role, &context, &effects)
+  }
+
+  package var status: Status { host.role?.status ?? Status(tags: 0, epoch: 0) }
+  package var details: [(name: StaticText, value: Detail)] { host.role?.details(on: host) ?? [] }
+}
+
+extension Scenario {
+  /// Builds the simulation plan for running real programs on `hosts`.
+  ///
+  /// - Parameters:
+  ///   - routes: the client-server pairs to verify at the end of the run.
+  ///   - role: creates the role for one incarnation from a host index and an optional variant.
+  func plan<Variant: Sendable>(
+    seed: UInt64, hosts: [MachineHost], variants: [Variant], _ requests: Arrivals<Generator>?,
+    routes: [Route], _ telemetry: TelemetryPlan,
+    role: @escaping @Sendable (Int, Variant?) -> any HostRole
+  ) -> SimulationPlan<MachineProgram> {
+    func programs(_ variant: Variant?) -> [MachineProgram] {
+      hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
+    }
+    let triggers = WatchedTriggers(planned: faults.compactMap(\.trigger))
+    let listsPoints = telemetry.crashStates != nil
+    let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
+    let needsModel = listsPoints || changesFiles || faults.contains { $0.trigger?.needsUnsynced == true }
+    let probes = telemetry.knownBehaviors.map(FunctionProbes.init)
+    let ledger = ServiceLedger(workload?.operations.base)
+    if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true {
+      ledger.witness = LossWitness()
+    }
+    for host in hosts {
+      host.ledger = ledger
+      host.allowedLosses = allowedLosses
+      host.logsCalls = telemetry.logsCalls
+      host.triggers = triggers
+      host.observer = MachineObserver(of: NodeID(UInt32(host.index)), triggers)
+      host.observer.awaitsCluster = !host.lifecycle.isReady
+      host.capturesPackets = telemetry.capturesPackets
+      host.recordsObservations = probes != nil
+      if host.index < cluster.nodes.count {
+        host.observer.crashStates = telemetry.crashStates
+        host.observer.probes = probes
+      }
+      if needsModel { host.fileSystem = FileSystem(fileSystem, identifiesStates: listsPoints) }
+    }
+    var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
+    plan.variants = variants.map(programs)
+    let verifier = workload.map { workload -> any ServiceVerifier in
+      guard let generator = requests?.source else { return ReportedVerifier(hosts) }
+      return WorkloadVerifier(self, workload, generator, seed: seed, hosts: hosts, routes: routes)
+    }
+    plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, verifier: verifier))
+    if plan.clockStart == .zero {
+      // Vary the start time, because programs seed their random generators from it. All clocks shift together to
+      // avoid skew, and only by minutes, so that nothing in a cached setup expires.
+      let startSeconds: UInt64 = 300
+      plan.clockStart = .seconds(Int64((seed &- 1) % startSeconds))
+    }
+    return plan
+  }
+}
+
+/// A placeholder record for the data that a real process syncs. The simulated disk determines the sync's latency
+/// and whether it fails.
+package struct DirectoryRecord: StoredRecord {
+  package var storedSize: Int { 16 }
+  package func fold(into digest: inout Digest) {}
+}
+
+/// A message between hosts: a network packet or a Maelstrom JSON line.
+package enum MachineMessage: WireMessage {
+  case packet(PacketMessage)
+  case line(LineMessage)
+
+  /// The names of the packet kinds. Maelstrom runs exchange no packets and use `LineMessage.kinds` instead.
+  package static let kinds = PacketMessage.kinds
+
+  package var kind: UInt8 { content.kind }
+  package var wireSize: Int { content.wireSize }
+  package var summary: String { content.summary }
+  package func encode(into writer: inout WireWriter) { content.encode(into: &writer) }
+  package func fold(into digest: inout Digest) { content.fold(into: &digest) }
+
+  package static func decode(from reader: inout WireReader) throws(WireError) -> Self {
+    var ahead = reader
+    let isLine = try ahead.byte() >= LineMessage.firstByte
+    return isLine ? .line(try .decode(from: &reader)) : .packet(try .decode(from: &reader))
+  }
+
+  private var content: any WireMessage {
+    switch self {
+    case .packet(let packet): packet
+    case .line(let line): line
+    }
+  }
+}
+
+/// The simulation's interface to the hosts of a run, available even while their processes are down. Only the
+/// simulation thread accesses it.
+final class MachineSystem: OperatingSystem, @unchecked Sendable {
+  let hosts: [MachineHost]
+  let phases: RunPhases
+
+  init(_ hosts: [MachineHost], _ phases: RunPhases) {
+    self.hosts = hosts
+    self.phases = phases
+  }
+
+  func end(process: Int, losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
+    hosts[process].end(losesPower: losesPower)
+  }
+
+  func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {
+    guard hosts[process].hasPower, case .packet(let message) = message else { return nil }
+    return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
+  }
+
+  func service(of process: Int) -> ServerPhase { hosts[process].service }
+  func lastError(of process: Int) -> String? { hosts[process].notReadyReason }
+
+  func reseed(_ seed: UInt64) {
+    for host in hosts { host.virtual?.reseed(avalanche(avalanche(seed) &+ UInt64(host.index) &+ 1)) }
+  }
+
+  func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
+  func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
+  func takeNotifications(of process: Int) -> [SystemNotification] {
+    exchange(&hosts[process].observer.notifications, with: [])
+  }
+
+  func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome) {
+    hosts[process].disk?.end(token, outcome)
+  }
+
+  func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [String] {
+    hosts[process].losePower(keeping: survival, at: time)
+  }
+
+  func damage(_ process: Int, _ damage: Damage, seed: UInt64, by fault: Int) {
+    hosts[process].damages.append((damage, seed, fault))
+  }
+
+  func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { hosts[0].triggers.watch(trigger, for: occurrence) }
+  func unwatch(_ occurrence: UInt32) { hosts[0].triggers.unwatch(occurrence) }
+  func holdThread(of process: Int) -> Bool { hosts[process].holdThread() }
+}
+
+extension FaultTrigger {
+  /// Rejects a trigger that can never fire in the programs that `commands` start.
+  func check(_ field: Field, commands: [[String]]) throws(ScenarioError) {
+    if let line = field.inner("line") { _ = try Format<TextPattern>.pattern.read(line) }
+    // A language runtime has native functions too, but their names contain no dots.
+    guard case .function(let name) = event, name.contains(".") else { return }
+    let tokens = commands.joined().flatMap { $0.split { $0.isWhitespace || $0 == "/" } }
+    let runtimes: [Substring] = ["java", "python", "python3", "node", "ruby", "perl", "erl", "dotnet"]
+    guard let runtime = tokens.first(where: runtimes.contains) else { return }
+    throw (field.inner("function") ?? field).error(
+      "functions run by \(runtime) are not native code and cannot be triggers; "
+        + "expected a system call or an output line")
+  }
+}
+
+/// The names and addresses of a run's hosts. Node addresses start at 10.0.0.1, and client addresses at 10.1.0.1.
+struct MachineCluster: Sendable {
+  private static let firstNode = 0x0A00_0001
+  private static let firstClient = 0x0A01_0001
+
+  /// The node names, followed by the client names.
+  let names: [String]
+  let nodes: Int
+  private var addresses: [UInt32] = []
+
+  /// Assigns an address to each host. `fixed` holds the addresses set by the scenario, keyed by host index.
+  init(names: [String], nodes: Int, fixed: [Int: UInt32] = [:]) {
+    self.names = names
+    self.nodes = nodes
+    for host in names.indices {
+      var defaultAddress = UInt32(host < nodes ? Self.firstNode + host : Self.firstClient + host - nodes)
+      while fixed.values.contains(defaultAddress) { defaultAddress += 256 }
+      addresses.append(fixed[host] ?? defaultAddress)
+    }
+  }
+
+  func ip(of host: Int) -> UInt32 { addresses[host] }
+  func host(at ip: UInt32) -> Int? { addresses.firstIndex(of: ip) }
+
+  /// Formats an address as host name and port, such as `n2:6379`.
+  func name(of address: SocketAddress) -> String {
+    "\(host(at: address.ip).map { names[$0] } ?? "localhost"):\(address.port)"
+  }
+
+  /// Expands a node list placeholder in a host's commands, omitting absent nodes.
+  func list(_ list: NodeList, for host: Int, _ absent: Set<Int>) -> String {
+    // A client has no role, and all nodes are its peers.
+    let isAll = list.group == "nodes" || host >= nodes && NodeList.builtInGroups.contains(list.group)
+    let role = NodeList.builtInGroups.contains(list.group) ? Hosts.role(of: names[host]) : list.group
+    let members = (0..<nodes).filter {
+      !absent.contains($0) && (isAll || Hosts.role(of: names[$0]) == role) && (list.group != "others" || $0 != host)
+    }
+    return members.map { node in
+      let values = placeholders(of: node)
+      return ["name", "ip", "number"].reduce(list.format) { $0.replacing("%\($1)", with: values[$1] ?? "") }
+    }.joined(separator: list.separator)
+  }
+
+  /// Returns the placeholder values for a host's commands.
+  func placeholders(of host: Int) -> [String: String] {
+    var values = [
+      "name": names[host], "ip": SocketAddress.text(ip(of: host)),
+      "dollar": "$", "number": "\(host < nodes ? host + 1 : host - nodes + 1)",
+    ]
+    for node in 0..<nodes { values["\(names[node]).ip"] = SocketAddress.text(ip(of: node)) }
+    return values
+  }
+}

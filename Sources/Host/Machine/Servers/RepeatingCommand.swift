@@ -1,0 +1,162 @@
+import FaultlineEngine
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+
+/// A command that runs repeatedly on a host, with a pause after each exit, until its owner releases it.
+final class RepeatingCommand {
+  struct Result {
+    let output: [String]
+    /// A description of the failure with the command's last output line, or nil if the command succeeded.
+    let failure: String?
+    /// Whether the program was not found, or could not be executed.
+    let isMissing: Bool
+  }
+
+  /// The divisor for the backoff increment. If `backsOff` is set, each failure lengthens the delay between attempts
+  /// by one twentieth (5%).
+  private static let backoffDivisor: Int64 = 20
+
+  private let command: ServerCommand
+  private let values: [String: String]
+  /// The prefix of each logged output line, or nil to disable logging.
+  private let label: String?
+  private var pause: Nanoseconds
+  var backsOff = false
+  private let timeout: Nanoseconds?
+  private var process: (any HostedProcess)?
+  private var output: [String] = []
+  /// If the command is running, the time at which it will be killed. Otherwise, the time at which it next starts.
+  private(set) var deadline: Instant
+
+  /// Creates a repeating command that first runs at `start`. `values` defines additional placeholders.
+  init(
+    _ command: ServerCommand, _ values: [String: String] = [:], label: String? = nil,
+    pause: Nanoseconds = .milliseconds(100), timeout: Nanoseconds? = nil, start: Instant = .zero
+  ) {
+    deadline = start
+    self.command = command
+    self.values = values
+    self.label = label
+    self.pause = pause
+    self.timeout = timeout
+  }
+
+  /// Creates the command of a `run` step.
+  convenience init(_ step: OperatorStep, _ values: [String: String]) {
+    self.init(step.command, values, label: "run", pause: .milliseconds(500))
+  }
+
+  func skipPause() { if process == nil { deadline = .zero } }
+
+  /// Starts or polls the command. Returns its result if it just ended.
+  func advance(on host: MachineHost) throws -> Result? {
+    guard let process else { return deadline <= host.clock ? try start(on: host) : nil }
+    for line in process.takeText() {
+      if let label { try host.log("[\(label)] \(line)") }
+      host.takeAssertion(in: line)
+      output = output.suffix(200) + [line]
+    }
+    guard let end = process.end else {
+      return deadline <= host.clock ? finish("did not end in time", on: host) : nil
+    }
+    guard end.limit == nil else { throw host.failure(after: end, of: process, subject: "ran a command that ") }
+    return finish(end == .exited(0) ? nil : end.description, isMissing: end.isMissingProgram, on: host)
+  }
+
+  private func start(on host: MachineHost) throws -> Result? {
+    if let label { try host.log("[\(label)] $ \(host.expand(command.line, values))", isHighlighted: true) }
+    host.jobs += 1
+    deadline = timeout.map { host.clock + $0 } ?? .never
+    do {
+      // The offset avoids collisions with operation numbers.
+      process = try host.program.launch(command, number: 1 << 62 + host.jobs, values, mergesOutput: true, on: host)
+      return nil
+    } catch {
+      return finish("did not run: \(error)", isMissing: true, on: host)
+    }
+  }
+
+  private func finish(_ failure: String?, isMissing: Bool = false, on host: MachineHost) -> Result {
+    process = nil
+    if backsOff, failure != nil { pause = pause + pause / Self.backoffDivisor }
+    deadline = host.clock + pause
+    let lines = exchange(&output, with: [])
+    let last =
+      lines.last { !$0.allSatisfy(\.isWhitespace) }.map {
+        ", and wrote “\(host.secrets.sanitized($0).prefix(300))”"
+      } ?? ""
+    return Result(
+      output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" }, isMissing: isMissing)
+  }
+}
+
+extension ProcessEnd {
+  /// Whether the exit code is a shell's 127 (program not found) or 126 (not executable).
+  var isMissingProgram: Bool { self == .exited(126) || self == .exited(127) }
+}
+
+/// A task that runs an `init` command or the command of an operator action.
+final class CommandTask: HostTask {
+  /// The number that identifies the operator action, or nil for an `init` command.
+  let action: UInt32?
+  private let job: RepeatingCommand
+  private let retries: Bool
+  private let finish: (MachineHost, _ failure: String?) -> Void
+
+  init(
+    _ job: RepeatingCommand, action: UInt32? = nil, retries: Bool = false,
+    finish: @escaping (MachineHost, _ failure: String?) -> Void
+  ) {
+    self.job = job
+    self.action = action
+    self.retries = retries
+    self.finish = finish
+  }
+
+  var deadline: Instant { job.deadline }
+
+  func advance(on host: MachineHost) throws -> Bool {
+    guard let result = try job.advance(on: host) else { return true }
+    host.lastError = retries ? result.failure : nil
+    guard host.lastError == nil else { return true }
+    finish(host, result.failure)
+    return false
+  }
+}
+
+extension MachineHost {
+  func perform(_ order: ActionCommand) {
+    tasks.removeAll { ($0 as? CommandTask)?.action == order.number }
+    lastError = nil
+    wake()
+    guard let step = order.task as? OperatorStep else { return }
+    let subject = cluster.placeholders(of: order.subject.index)
+    let values = ["node": subject["name"] ?? "", "node.ip": subject["ip"] ?? ""]
+    guard step.kind == .run else {
+      let failure = apply(step, values)
+      return observer.notifications.append(.finished(order.number, failure: failure))
+    }
+    let task = CommandTask(RepeatingCommand(step, values), action: order.number, retries: step.retries) {
+      $0.observer.notifications.append(.finished(order.number, failure: $1))
+    }
+    tasks.append(task)
+  }
+
+  /// Performs a `signal` or `files` step. Returns the reason if it fails.
+  func apply(_ step: OperatorStep, _ values: [String: String]) -> String? {
+    var failure: String?
+    switch step.kind {
+    case .signal:
+      let isSent = (role as? ServerNode)?.signal(step.signal, to: step.process, on: self) ?? false
+      failure = isSent ? nil : "\(step.process.map { "no process \($0)" } ?? "no server") is running"
+    case .files:
+      for (name, text) in step.files.sorted(by: { $0.key < $1.key }) {
+        note("an action writes \(name)")
+        do { try disk?.create(name, expand(text, values)) } catch { failure = "\(error)" }
+      }
+    default: preconditionFailure("the caller must handle the other steps itself")
+    }
+    return failure
+  }
+}

@@ -1,0 +1,340 @@
+import FaultlineEngine
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+
+/// One step of an operator action, as configured in a scenario. Each kind uses only some of the properties.
+struct OperatorStep: Hashable, Sendable {
+  enum Kind: String, CaseIterable, Sendable { case run, signal, stop, start, retire, files, wait, http, wipe }
+  /// The node on which a control loop performs a step.
+  enum Target: String, CaseIterable, Sendable { case node, leader, manager }
+
+  enum Signal: String, CaseIterable, Sendable {
+    case hangUp = "HUP"
+    case interrupt = "INT"
+    case quit = "QUIT"
+    case kill = "KILL"
+    case user1 = "USR1"
+    case user2 = "USR2"
+    case terminate = "TERM"
+    case resume = "CONT"
+    case stop = "STOP"
+    case windowChange = "WINCH"
+
+    var number: Int32 { [1, 2, 3, 9, 10, 12, 15, 18, 19, 28][Self.allCases.firstIndex(of: self) ?? 0] }
+    var requestsTermination: Bool { [.interrupt, .quit, .kill, .terminate].contains(self) }
+  }
+
+  var kind: Kind
+  /// The target hosts, or nil for the node that the action is currently processing.
+  var hosts: Selector?
+  var command = ServerCommand.text("")
+  var retries = false
+  var signal = Signal.terminate
+  var process: String?
+  /// The timeout of `stop`, or the duration of `wait`.
+  var time = Nanoseconds.seconds(10)
+  var variant: Int?
+  var files: [String: String] = [:]
+  // A control loop's steps are parsed before the selectors and variants are known.
+  var target = Target.node
+  var variantName: String?
+  var request = HTTPRequest()
+
+  fileprivate var actionKind: ActionStep.Kind {
+    switch kind {
+    case .run, .signal, .files, .http, .wipe:
+      .order(self, endsServer: kind == .signal && signal.requestsTermination)
+    case .stop: .stop(ServerStop(signal: signal.number, within: time))
+    case .start: .start(variant: variant)
+    case .retire: .retire
+    case .wait: .wait(time)
+    }
+  }
+}
+
+extension OperatorStep: AdministratorCommand {
+  var summary: String {
+    switch kind {
+    case .run: "run “\(command.line.count > 60 ? command.line.prefix(59) + "…" : command.line[...])”"
+    case .signal: "send SIG\(signal.rawValue)"
+    case .files: "write \(files.keys.sorted().joined(separator: ", "))"
+    case .stop, .start, .retire, .wait, .http, .wipe: kind.rawValue
+    }
+  }
+
+  func fold(into digest: inout Digest) { digest.fold(bytes: Array(summary.utf8)) }
+}
+
+// MARK: - Keys
+
+extension OperatorStep {
+  /// The place in a scenario where steps are written, which determines their kinds and keys.
+  struct Scope: Sendable {
+    let kinds: [Kind]
+    let placeholders: Placeholders
+    let variant: Key<OperatorStep>
+    let nodes: @Sendable (Kind) -> Key<OperatorStep>
+
+    /// Returns the scope of a fault. `isAlone` is false for the entries of a `steps` list, whose `nodes` are optional.
+    static func fault(_ context: FaultContext, isAlone: Bool) -> Scope {
+      Scope(
+        kinds: [.run, .signal, .stop, .start, .retire, .files, .wait],
+        placeholders: Placeholders(nodes: context.hosts.nodes, extraNames: ["node", "node.ip"]),
+        variant: variantKey(context)
+      ) { kind in
+        let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(
+          context, unless: kind == .run)
+        let nodes = Key<OperatorStep>(
+          "nodes", \.hosts, selector,
+          kind == .run ? "The nodes or clients that run the command." : "The nodes that the action applies to.")
+        return isAlone ? nodes.required : nodes
+      }
+    }
+
+    static func healing(_ nodes: [String]) -> Scope {
+      Scope(
+        kinds: Kind.allCases.filter { $0 != .retire },
+        placeholders: Placeholders(nodes: nodes, extraNames: ["node", "node.ip", "node.id", "leader"]),
+        variant: Key("variant", \.variantName, .text, "The variant that the node switches to.")
+      ) { _ in Key("nodes", \.target, .word, "Where the step runs: on the `node`, the `leader` or the `manager`.") }
+    }
+  }
+
+  fileprivate static func stopKeys() -> [Key<Self>] {
+    [
+      Key("signal", \.signal, .word, "The signal used to stop the server, without the `SIG` prefix."),
+      Key(
+        "within", \.time, .positiveDuration, "The grace period after which a server that has not stopped is killed."
+      ),
+    ]
+  }
+
+  fileprivate static func variantKey(_ context: FaultContext) -> Key<Self> {
+    Key(
+      "variant", \.variant, .variant(context), "The variant in `cluster.variants` that the node switches to."
+    )
+    .otherwise("unchanged")
+  }
+
+  /// Returns the scenario keys that configure an action of the given kind.
+  fileprivate static func section(_ kind: Kind, _ scope: Scope) -> Section<Self> {
+    let placeholders = scope.placeholders
+    let (explanation, keys): (String, [Key<Self>]) =
+      switch kind {
+      case .run:
+        (
+          "Runs a command in the environment of the selected nodes or clients. "
+            + "The action fails if the exit code is nonzero.",
+          [
+            Key("command", \.command, placeholders.command, "The command to run.").required,
+            Key("retry", \.retries, .flag, "Whether to retry the command every 500ms until it succeeds."),
+          ]
+        )
+      case .signal:
+        (
+          "Sends a signal to servers. A server that exits in response to `TERM`, `INT`, `QUIT` or `KILL` "
+            + "is restarted immediately.",
+          [
+            Key("name", \.signal, .word, "The signal to send, such as `HUP` or `USR1`.").required,
+            Key("process", \.process, .text, "The entry in the node's `processes` that receives the signal.")
+              .otherwise("the server"),
+          ]
+        )
+      case .stop:
+        ("Stops servers gracefully and restarts them when the fault ends. Their machines stay up.", stopKeys())
+      case .start:
+        ("Starts `absent` or retired nodes. The action ends when they are ready.", [scope.variant])
+      case .wipe: ("Erases the disk of a stopped server.", [])
+      case .retire, .wait, .http:
+        ("Shuts nodes down permanently. Clients and later faults no longer target them.", [])
+      case .files:
+        (
+          "Creates or replaces files in the nodes' `/data` directory and syncs them to disk.",
+          [
+            Key("write", \.files, placeholders.files, "The files to write, such as `{server.conf: text}`.")
+              .required
+          ]
+        )
+      }
+    return Section(explanation, Self(kind: kind)) { [scope.nodes(kind)] + keys }
+  }
+
+  /// Returns the scenario file format for one step of an action. A step is written as a map, which can be shortened
+  /// to a node selector if the step has no other required key.
+  fileprivate static func format(_ kind: Kind, _ scope: Scope) -> Format<Self> {
+    guard kind != .http else {
+      let request = scope.placeholders.request
+      return Format(
+        read: { field throws(ScenarioError) in Self(kind: .http, request: try request.read(field)) },
+        write: { request.write($0.request) }, schema: request.schema)
+    }
+    guard kind != .wait else {
+      let duration = Format<Nanoseconds>.positiveDuration
+      return Format(
+        read: { field throws(ScenarioError) in Self(kind: .wait, time: try duration.read(field)) },
+        write: { duration.write($0.time) }, schema: duration.schema)
+    }
+    let section = section(kind, scope)
+    guard !section.keys.dropFirst().contains(where: \.isRequired) else { return section.format }
+    return Format(
+      read: { field throws(ScenarioError) in
+        guard
+          field.entries?.allSatisfy({ ["random", "zone", "rack", "role", "select"].contains($0.key) }) != false,
+          field.entries?.isEmpty != true
+        else { return try section.read(field) }
+        var step = section.standard
+        try section.keys[0].read(field, &step)
+        return step
+      },
+      write: section.format.write, schema: ["anyOf": [section.schema, section.keys[0].schema]])
+  }
+
+  /// Returns the format of a step list, such as `[stop, {run: {command: restore}}, start]`.
+  static func list(_ scope: Scope) -> Format<[Self]> {
+    let formats = scope.kinds.map { (name: $0.rawValue, format: format($0, scope)) }
+    let names = formats.map(\.name)
+    let words = ["stop", "start", "retire", "wipe"].filter(names.contains)
+    let maps = formats.map { ScenarioSchema.map("A step.", required: [$0.name], [($0.name, $0.format.schema)]) }
+    return Format(
+      read: { field throws(ScenarioError) in
+        let elements = try field.oneOrMore("a list of steps")
+        let steps = try elements.map { element throws(ScenarioError) in
+          guard element.entries != nil else {
+            return Self(kind: Kind(rawValue: try element.word(of: words)) ?? .stop)
+          }
+          let (name, inner) = try FieldReader(element.value, name: element.name, keys: names).exactlyOne(of: names)
+          return try formats[names.firstIndex(of: name) ?? 0].format.read(inner)
+        }
+        let stops = steps.filter { $0.kind == .stop }
+        guard stops.allSatisfy({ $0.signal == stops[0].signal && $0.time == stops[0].time }) else {
+          throw field.error("the steps stop servers in different ways; use the same `signal` and `within` in each")
+        }
+        return steps
+      },
+      write: { steps in
+        CanonicalYAML.list(
+          steps.map { step in
+            CanonicalYAML.map(
+              formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
+          })
+      },
+      schema: ["type": "array", "items": ["anyOf": .list(maps + [["enum": .words(words)]])]])
+  }
+}
+
+extension Format<Selector> {
+  fileprivate func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
+    checked { selector, field throws(ScenarioError) in
+      guard !allowsClients, context.hosts.hasClients(selector) else { return }
+      throw field.mismatch(expected: "nodes, because clients do not run a server")
+    }
+  }
+}
+
+// MARK: - Faults
+
+/// An operator action that applies only to the `server` program.
+protocol ServerAction: Action {}
+
+extension ServerAction {
+  static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
+    guard context.hosts.program.name != ServerSettings.name else { return }
+    throw field.keyError("this action requires the program 'server'; remove the action")
+  }
+}
+
+extension ServerSettings {
+  static let actions: [any Fault.Type] = [
+    SingleStep<Run>.self, SingleStep<Signal>.self, SingleStep<Stop>.self, SingleStep<Start>.self,
+    SingleStep<Retire>.self, SingleStep<Files>.self, Upgrade.self, Steps.self,
+  ]
+
+  // Each fault kind needs its own type.
+  private enum Run: StepName { static let kind = OperatorStep.Kind.run }
+  private enum Signal: StepName { static let kind = OperatorStep.Kind.signal }
+  private enum Stop: StepName { static let kind = OperatorStep.Kind.stop }
+  private enum Start: StepName { static let kind = OperatorStep.Kind.start }
+  private enum Retire: StepName { static let kind = OperatorStep.Kind.retire }
+  private enum Files: StepName { static let kind = OperatorStep.Kind.files }
+}
+
+private protocol StepName: Sendable {
+  static var kind: OperatorStep.Kind { get }
+}
+
+/// An action that performs one step on all selected hosts simultaneously.
+private struct SingleStep<Name: StepName>: ServerAction {
+  static var key: String { Name.kind.rawValue }
+  static var blank: Self { Self(step: OperatorStep(kind: Name.kind, hosts: .random)) }
+  var step: OperatorStep
+
+  var hosts: Selector {
+    get { step.hosts ?? .random }
+    set { step.hosts = newValue }
+  }
+  var steps: [ActionStep] { [ActionStep(step.actionKind, on: nil)] }
+  var isRolling: Bool { false }
+  var lasts: Bool { Name.kind == .stop }
+
+  static func keys(_ context: FaultContext) -> [Key<Self>] {
+    let section = OperatorStep.section(Name.kind, .fault(context, isAlone: true))
+    let format = OperatorStep.format(Name.kind, .fault(context, isAlone: true))
+    return [Key(key, \.step, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
+  }
+
+  func name(_ hosts: Hosts) -> String {
+    let preposition = [.run: " on", .signal: " to", .files: " on"][step.kind] ?? ""
+    return "\(step.summary)\(preposition) \(hosts.name(self.hosts))"
+  }
+}
+
+private struct Upgrade: ServerAction {
+  static let key = "upgrade"
+  static let blank = Upgrade(hosts: .all)
+  var hosts: Selector
+  var stop = OperatorStep(kind: .stop)
+  var start = OperatorStep(kind: .start)
+
+  var steps: [ActionStep] { [stop, start].map { ActionStep($0.actionKind, on: nil) } }
+  var isRolling: Bool { true }
+  var lasts: Bool { false }
+
+  static func keys(_ context: FaultContext) -> [Key<Self>] {
+    settings("Restarts servers one at a time, waiting for each to become ready.") {
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
+      OperatorStep.variantKey(context).within(\Self.start)
+      OperatorStep.stopKeys().map { $0.within(\Self.stop) }
+    }.map { $0.page("how-to/clusters.md#actions") }
+  }
+
+  func name(_ hosts: Hosts) -> String {
+    "upgrade of \(hosts.name(self.hosts))" + (start.variant.map { " to \(hosts.variants[$0])" } ?? "")
+  }
+}
+
+private struct Steps: ServerAction {
+  static let key = "steps"
+  static let blank = Steps(hosts: .random)
+  var hosts: Selector
+  var list: [OperatorStep] = []
+
+  var steps: [ActionStep] { list.map { ActionStep($0.actionKind, on: $0.hosts) } }
+  var isRolling: Bool { true }
+  var lasts: Bool { false }
+
+  static func keys(_ context: FaultContext) -> [Key<Self>] {
+    settings("Runs a sequence of actions on one node at a time. Each action waits for the previous one.") {
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
+      Key(
+        "do", \.list, OperatorStep.list(.fault(context, isAlone: false)),
+        "The steps to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
+          + "A step without `nodes` applies to the current node."
+      ).required
+    }.map { $0.page("how-to/clusters.md#actions") }
+  }
+
+  func name(_ hosts: Hosts) -> String {
+    "\(list.map(\.kind.rawValue).joined(separator: ", ")) for \(hosts.name(self.hosts))"
+  }
+}

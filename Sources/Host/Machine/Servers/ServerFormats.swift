@@ -1,0 +1,71 @@
+import FaultlineEngine
+import FaultlineLanguage
+import FaultlineNode
+import FaultlineProcesses
+import FaultlineSockets
+import FaultlineSystem
+import FaultlineWorkloads
+
+extension Format<String> {
+  static let directory = Format(
+    read: { field throws(ScenarioError) in
+      let path = absolutePath(try field.text("a directory"), in: field.value.location.directory)
+      try TrustBoundary.current.authorize(path, namedBy: field)
+      return path
+    },
+    write: CanonicalYAML.quoted, schema: ["type": "string"])
+
+  static let hostname = text.checked { name, field throws(ScenarioError) in
+    let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+    guard isPlain, (1...64).contains(name.count) else { throw field.mismatch(expected: "a hostname") }
+  }
+}
+
+extension Format<UInt32> {
+  static let address = Format(
+    read: { field throws(ScenarioError) in
+      let expected = "the IPv4 address of a host, such as 172.20.0.2"
+      let parts = try field.text(expected).split(separator: ".").map { UInt8($0) }
+      guard parts.count == 4, !parts.contains(nil), let first = parts[0], (1..<224).contains(first), first != 127
+      else {
+        throw field.mismatch(expected: expected)
+      }
+      return parts.reduce(0) { $0 << 8 | UInt32($1 ?? 0) }
+    },
+    write: { CanonicalYAML.quoted(SocketAddress.text($0)) }, schema: ["type": "string"])
+}
+
+extension Format<[String: ServerSettings.Program.Condition]> {
+  static func conditions(_ nodes: [String]) -> Format {
+    let condition = Format<ServerSettings.Program.Condition>.word
+    return Format(
+      read: { field throws(ScenarioError) in
+        _ = try FieldReader(field.value, name: field.name, keys: nodes)
+        var conditions: [String: ServerSettings.Program.Condition] = [:]
+        for (node, value) in field.entries ?? [] { conditions[node] = try condition.read(value) }
+        return conditions
+      },
+      write: {
+        CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), $0.value.rawValue) })
+      },
+      schema: ["type": "object", "additionalProperties": condition.schema])
+  }
+}
+
+extension Format<[String]> {
+  static func names(_ names: [String], _ expected: String) -> Format {
+    list(expected) { field throws(ScenarioError) in try field.word(of: names) }
+      .checked { _, field throws(ScenarioError) in _ = try field.oneOrMore(expected) }
+  }
+
+  static let mounts = list("absolute paths") { field throws(ScenarioError) in
+    let expected =
+      "an absolute path outside of /usr, /opt, /etc, /tmp, /data and the other directories that every host has"
+    let path = try field.text(expected)
+    guard MachineImage.canMount(at: path), !(path + "/").hasPrefix("/scenario/") else {
+      throw field.mismatch(expected: expected)
+    }
+    try TrustBoundary.current.authorize(path, namedBy: field)
+    return path
+  }
+}

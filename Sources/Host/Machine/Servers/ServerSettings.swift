@@ -1,0 +1,320 @@
+import FaultlineEngine
+import FaultlineGroups
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineSystem
+import FaultlineWorkloads
+
+/// The settings of the `server` program. `ServerKeys.swift` documents each setting.
+package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
+  /// The settings that a variant overrides.
+  struct Variant: Hashable, Sendable {
+    let keys: [String]
+    /// The settings of each node under this variant.
+    let programs: [Program]
+  }
+
+  let nodes: [String]
+  var program = Program()
+  /// The cluster-wide `init` command.
+  var initialization: ServerCommand?
+  var readyWithin = Nanoseconds.seconds(120)
+  var absent: [NodeID] = []
+  var membership: MembershipSettings?
+  var healing: ServerHealingSettings?
+  var directory = ""
+  var mounts: [String] = []
+  var allowedVolumes: [String] = []
+  package var privileges: Privileges?
+  package var secrets = Secrets()
+  var templateDirectory: String?
+  /// The name of the test template to run, `none` for no template, or nil to choose one from the seed.
+  var template: String?
+  package internal(set) var notes: [String] = []
+  var limits = MachineLimits()
+  /// Per-node overrides, keyed by node index.
+  var overrides: [Int: Program] = [:]
+  package internal(set) var variantNames: [String] = []
+  var variants: [Variant] = []
+
+  func program(of node: Int) -> Program { overrides[node] ?? program }
+  func members(of role: String) -> [Int] { nodes.indices.filter { Hosts.role(of: nodes[$0]) == role } }
+
+  /// Whether the cluster has a startup phase: readiness or health checks, `init` commands, or dependencies.
+  var hasStartUp: Bool {
+    initialization != nil
+      || nodes.indices.map(program(of:)).contains {
+        $0.readiness != nil || $0.initialization != nil || !$0.after.isEmpty || !$0.dependencies.isEmpty
+          || $0.health != nil
+      }
+  }
+
+  /// The cluster-wide and per-role client configurations, which are assigned to client machines round-robin.
+  var clients: [ClientSetup] {
+    func setup(_ program: Program, _ fallback: [Int]) -> ClientSetup {
+      let named = program.client.servers?.flatMap { name in
+        nodes.firstIndex(of: name).map { [$0] } ?? members(of: name)
+      }
+      return ClientSetup(program: program.clientProgram, servers: named ?? fallback)
+    }
+    let ofRoles = Hosts.roles(of: nodes).map(members(of:)).filter { program(of: $0[0]).client != program.client }
+    let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, candidates)] : []
+    return ofCluster + ofRoles.map { setup(program(of: $0[0]), $0) }
+  }
+}
+
+extension ServerSettings: ProcessSettings {
+  package static let about = ProgramDescription(
+    "server",
+    roles: [
+      .init("leader", tag: "leader"), .init("follower", tag: "follower"),
+      .init("followers", tag: "follower", selectsAll: true),
+    ],
+    faults: actions,
+    client: ClientDescription(
+      AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
+      choosesOperations: true), measures: [.automaticRestarts])
+  package func finalReads(of workload: any Workload) -> FinalReads {
+    let clients = clients.map(\.client)
+    let canRead = clients.allSatisfy { client in
+      client.isLongRunning || workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
+    }
+    return canRead ? .afterSettling : .never
+  }
+
+  package var findsLeader: Bool { nodes.indices.contains { program(of: $0).leader != nil } }
+  package var hasHealthChecks: Bool { nodes.indices.contains { program(of: $0).health != nil } }
+  package var runsCommands: Bool { true }
+  package var isRealTime: Bool { false }
+  package var realTimeReason: String? { nil }
+  /// The limit on the number of servers and, separately, of clients. It is low because each host runs real
+  /// processes.
+  private static let maxHosts = 250
+
+  package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
+    // The cluster-level `server` section is optional.
+    if directory.isEmpty { directory = absolutePath(".", in: field.value.location.directory) }
+    let settings = try Program.keys(nodes).read(field, over: program)
+    overrides[node.index] = settings == program ? nil : settings
+    var earlier = Set(settings.dependencies.keys)
+    for _ in nodes {
+      earlier.formUnion(earlier.compactMap(nodes.firstIndex).flatMap { program(of: $0).dependencies.keys })
+    }
+    guard !earlier.contains(nodes[node.index]) else {
+      throw (field.inner("depends_on") ?? field).error(
+        "\(nodes[node.index]) would wait for itself; expected no dependency cycle")
+    }
+    if let address = settings.address, overrides.values.count(where: { $0.address == address }) > 1 {
+      throw (field.inner("address") ?? field).mismatch(expected: "an address that no other node has")
+    }
+    let role = Hosts.role(of: nodes[node.index])
+    var awaited = settings.after
+    // The loop terminates, because the roles parsed earlier have no cycle.
+    while let next = awaited.popLast() {
+      guard next != role else {
+        throw (field.inner("after") ?? field).error(
+          "the role \(quoted(role)) would wait for itself; expected no dependency cycle")
+      }
+      awaited += Set(members(of: next).flatMap { overrides[$0]?.after ?? [] }).sorted()
+    }
+  }
+
+  package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
+    let keys = Program.variantKeys(nodes)
+    let programs = try nodes.indices.map { node throws(ScenarioError) in
+      try keys.read(field, over: program(of: node))
+    }
+    variants.append(Variant(keys: keys.names.filter { field.inner($0) != nil }, programs: programs))
+    variantNames.append(name)
+  }
+
+  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs {
+    let keys = Program.keys(nodes).keys.map {
+      (name: $0.name, overrides: $0.value(program(of: node.index)), fallback: $0.value(program))
+    }
+    return keys.compactMap { key in key.overrides.flatMap { $0 == key.fallback ? nil : (key.name, $0) } }
+  }
+
+  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs {
+    Program.variantKeys(nodes).keys.filter { variants[index].keys.contains($0.name) }.compactMap { key in
+      key.value(variants[index].programs[0]).map { (key.name, $0) }
+    }
+  }
+
+  /// Always returns nil. Nodes cannot be removed, because commands may refer to them by name.
+  package func without(node: Int) -> ServerSettings? { nil }
+
+  package func portable(in base: String) -> ServerSettings {
+    var settings = self
+    settings.directory = relativePath(directory, from: base)
+    let fixedPaths = (allowedVolumes + mounts).compactMap { resolvedPath($0) }
+    settings.privileges?.paths = (privileges?.paths ?? []).map {
+      fixedPaths.contains($0) ? $0 : relativePath($0, from: base)
+    }
+    settings.secrets.sources.makeRelative(to: base)
+    settings.program = program.portable(in: base)
+    settings.overrides = overrides.mapValues { $0.portable(in: base) }
+    settings.variants = variants.map {
+      Variant(keys: $0.keys, programs: $0.programs.map { $0.portable(in: base) })
+    }
+    return settings
+  }
+
+  package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
+    guard nodes <= Self.maxHosts else {
+      throw ScenarioError(at: cluster, "cluster.nodes: found \(nodes) servers; expected at most \(Self.maxHosts)")
+    }
+  }
+
+  package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
+    throws(ScenarioError)
+  {
+    if cluster.inner(Self.section) == nil, overrides.isEmpty {
+      throw ScenarioError(
+        at: cluster.value.location, "cluster has no key 'server'; add one, such as {command: redis-server}")
+    }
+    if let node = nodes.indices.first(where: {
+      hasServer($0) && program(of: $0).command == nil && program(of: $0).container.source == nil
+    }) {
+      throw (cluster.inner(Self.section) ?? cluster).error(
+        "there is no `command` for \(nodes[node]); it is required")
+    }
+    try checkContainers(cluster)
+    if let section = cluster.inner(Self.section) { try checkHealing(section) }
+    guard let (plan, field) = workload else { return }
+    _ = try field.inner("clients")?.integer(in: 1...UInt64(Self.maxHosts))
+    guard plan.clients >= clients.count else {
+      throw (field.inner("clients") ?? field).error(
+        "there are \(clients.count) kinds of clients; set `clients` to at least \(clients.count)")
+    }
+    for setup in clients { try Self.check(setup.client, plan, field) }
+  }
+
+  private static func check(_ client: Client, _ plan: Scenario.WorkloadPlan, _ field: Field) throws(ScenarioError) {
+    guard plan.isGenerated else {
+      guard client.command == nil else { return }
+      throw (field.inner("type") ?? field).error(
+        "the clients have no program; set cluster.server.client.command")
+    }
+    if let builtIn = client.builtIn, !builtIn.canRun(plan.operations.base) {
+      let others = AnyWorkload.all.filter { $0.isGenerated && builtIn.canRun($0) }.map { $0.name }
+      throw (field.inner("mix") ?? field.inner("type") ?? field).error(
+        "the built-in client '\(builtIn.rawValue)' does not support these operations; "
+          + "use the workload \(alternatives(others))"
+      )
+    }
+    guard !client.isLongRunning else { return }
+    let needed =
+      plan.operations.base.functions
+      + (plan.finalReads == nil ? [] : plan.operations.base.finalReads.map(\.function))
+    guard needed.allSatisfy(OperationCommand.functions.contains) else {
+      throw (field.inner("type") ?? field).error(
+        "this workload needs a long-running client; set cluster.server.client.builtin or cluster.server.client.command"
+      )
+    }
+    guard let name = needed.first(where: { client.operations[$0] == nil })?.name else { return }
+    let other = plan.operations.base is Register ? ", or a `mix` without it" : ""
+    throw (field.inner("mix") ?? field).error(
+      "there is no command for '\(name)'; expected cluster.server.client.\(name)\(other)")
+  }
+
+  package func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError) {
+    try trigger.check(field, commands: trigger.nodes.compactMap { program(of: $0.index).command?.arguments })
+  }
+
+  // MARK: Run planning
+
+  package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<
+    MachineProgram
+  > {
+    let cluster = MachineCluster(
+      names: scenario.processNames, nodes: nodes.count, fixed: overrides.compactMapValues(\.address))
+    let addresses = cluster.names.enumerated().flatMap { index, name in
+      let others = overrides[index].map { [$0.hostname].compactMap { $0 } + $0.aliases } ?? []
+      return ([name] + Set(others).subtracting([name]).sorted()).map { (name: $0, ip: cluster.ip(of: index)) }
+    }
+    let template = TemplateRun((try? templates()) ?? [], in: scenario, seed: seed)
+    let hosts = cluster.names.enumerated().map { index, name in
+      let kind = MachineHost.Kind.isolated { program in
+        var image = try machine(for: program, named: name, hosts: addresses)
+        image.runsTemplates = template != nil
+        return image
+      }
+      return MachineHost(index, of: cluster, kind, limits: limits, reachesOthers: true)
+    }
+    let lifecycle = ClusterLifecycle(self, hosts: hosts, template: template)
+    lifecycle.healing = healingRun(in: scenario)
+    for host in hosts { host.lifecycle = lifecycle }
+    for host in hosts { host.secrets = secrets }
+    let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
+    // An operation's server is assigned before it is known which client sends it and which nodes are present by
+    // then.
+    let namesServers = absent.isEmpty && !retires && membership == nil && clients.count == 1
+    let requests = scenario.workload.flatMap {
+      $0.isGenerated ? arrivals(of: $0, namingServers: namesServers) : nil
+    }
+    let routes = clients.enumerated().flatMap { $1.routes(from: nodes.count + $0) }
+    let passesContext = nodes.indices.contains { program(of: $0).exportsTraces }
+    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
+      [clients] index, variant in
+      if index < nodes.count, !hasServer(index) { return IdleRole(program(of: index)) }
+      guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
+      // Clients start when the cluster is ready.
+      guard let workload = scenario.delayed(by: (hosts[index].firstStart ?? .zero) - .zero).workload else {
+        preconditionFailure("a scenario with clients must have a workload")
+      }
+      var setup = clients[(index - nodes.count) % clients.count]
+      setup.number = (index - nodes.count) / clients.count
+      setup.choosesServers = !namesServers
+      setup.passesContext = passesContext
+      guard workload.isGenerated else {
+        return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration)
+      }
+      return setup.client.isLongRunning ? LineClient(setup, workload) : CommandClient(setup, workload)
+    }
+    plan.startUp = lifecycle.startUp
+    plan.absent = absent
+    return plan
+  }
+
+  /// The members are the initially present servers that clients use, and their peers that run the same command.
+  package func group(nodes count: Int) -> GroupPlan {
+    guard membership == nil else { return reportedGroup }
+    let commands = clients.flatMap(\.servers).map { program(of: $0).command }
+    let servers = nodes.indices.filter { commands.contains(program(of: $0).command) }.map { NodeID(UInt32($0)) }
+    var group = GroupPlan(members: servers.filter { !absent.contains($0) })
+    group.spares = absent
+    return group
+  }
+
+  /// The names of the nodes that clients may send requests to.
+  private var targetNodes: [String] {
+    var seen: Set<Int> = []
+    return clients.flatMap(\.servers).filter { seen.insert($0).inserted }.map { nodes[$0] }
+  }
+
+  private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
+    let servers = targetNodes
+    let client = clients[0].client
+    var arrivals = workload.arrivals(nodes: nodes.count) { $0 }
+    let isStore = workload.operations.base is Register
+    arrivals.source.adapt = { operation, number, choices in
+      if isStore { operation.key = operation.key.map { .text("k\($0)") } }
+      if !namingServers { operation.server = nil }
+      guard namingServers, !client.isLongRunning else { return }
+      let chosen = choices.choose(.clientServer, Entities(number), 0, below: UInt64(servers.count))
+      let isUsed = client.operations[operation.function]?.namesServer ?? false
+      operation.server = isUsed ? operation.server ?? servers[Int(chosen)] : nil
+    }
+    return arrivals
+  }
+
+  package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
+    var checker = MachineChecker()
+    if membership != nil { checker.groupRecorder = GroupRecorder(scenario, healing: healing?.healer) }
+    return checker
+  }
+}

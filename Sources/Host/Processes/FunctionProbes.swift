@@ -1,0 +1,87 @@
+import CFaultlineTracer
+import FaultlineScenarios
+import Foundation
+import Synchronization
+
+/// Provides coverage probes for functions that no earlier run called. Shared by all machines of a run.
+package final class FunctionProbes {
+  struct Function: Sendable {
+    let address: UInt64
+    let firstByte: UInt8
+    let behavior: UInt64
+  }
+
+  /// The functions of an executable that are eligible for probes, sorted by address.
+  struct Table: Sendable {
+    var functions: [Function] = []
+    var names: [String] = []
+  }
+
+  /// Matches the names of interpreters, whose function coverage says nothing about the programs they run.
+  private static let interpreters = TextPattern(
+    known: #"^(bash|dash|busybox|python|pypy|perl|ruby|node|java|beam\.smp|dotnet|php|lua|[gm]awk)[\d.]*$"#)
+  /// The top-level package names that identify Go's standard library and compiler-generated functions.
+  private static let libraries: Set<Substring> = Set(
+    """
+    archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html \
+    internal io iter log maps math mime net os path reflect regexp runtime slices sort strconv strings sync syscall text time type \
+    unicode unique vendor weak
+    """.split(separator: " "))
+
+  private let known: Set<UInt64>
+  private var installed: [(file: Executable, probes: UnsafeMutableBufferPointer<vt_probe>)] = []
+  /// The probed executables, each with its function names.
+  package private(set) var files: [ProgramFile] = []
+
+  /// Creates a probe set that skips already covered functions. `known` holds their IDs, as computed by
+  /// `ProgramFile.behavior(of:)`.
+  package init(known: Set<UInt64>) { self.known = known }
+
+  deinit { for (_, probes) in installed { probes.deallocate() } }
+
+  /// Returns the probes for an executable, or nil if it is not probed. The buffer is valid for the lifetime of this
+  /// object.
+  ///
+  /// - Parameter link: a symlink to the executable.
+  func probes(in link: String) -> UnsafeBufferPointer<vt_probe>? {
+    let path = (try? FileManager.default.destinationOfSymbolicLink(atPath: link)) ?? link
+    let name = String(path.split(separator: "/").last ?? "")
+    guard !Self.interpreters.matches(name), let file = Executable.at(link) else { return nil }
+    if let (_, probes) = installed.first(where: { $0.file === file }) { return UnsafeBufferPointer(probes) }
+    let table = Self.table(of: file)
+    let wanted = table.functions.enumerated().filter { !known.contains($1.behavior) }.map {
+      vt_probe(address: $1.address, file: Int32(files.count), function: Int32($0), original: $1.firstByte)
+    }
+    files.append(ProgramFile(name: name, functions: table.names))
+    let probes = UnsafeMutableBufferPointer<vt_probe>.allocate(capacity: wanted.count)
+    _ = probes.initialize(fromContentsOf: wanted)
+    installed.append((file, probes))
+    return UnsafeBufferPointer(probes)
+  }
+
+  func name(of probe: vt_probe) -> String { files[Int(probe.file)].functions[Int(probe.function)] }
+
+  private static func table(of file: Executable) -> Table {
+    if let table = file.probeTable.withLock({ $0 }) { return table }
+    var table = Table()
+    for (name, address, byte) in file.entries where isApplicationFunction(name, inGo: file.isGo) {
+      table.functions.append(Function(address: address, firstByte: byte, behavior: ProgramFile.behavior(of: name)))
+      table.names.append(name)
+    }
+    file.probeTable.withLock { [table] in $0 = table }
+    return table
+  }
+
+  private static func isApplicationFunction(_ name: String, inGo isGo: Bool) -> Bool {
+    if name.hasPrefix("_") {
+      let libraryPrefixes = ["_ZNSt", "_ZNKSt", "_ZSt", "_ZN3std", "_ZN4core", "_ZN5alloc"]
+      return (name.hasPrefix("_Z") || name.hasPrefix("_R")) && !libraryPrefixes.contains(where: name.hasPrefix)
+    }
+    guard isGo else { return true }
+    let path = name.utf8.prefix { $0 != UInt8(ascii: "[") && $0 != UInt8(ascii: ":") }
+    guard let end = path.firstIndex(of: UInt8(ascii: "/")) ?? path.firstIndex(of: UInt8(ascii: ".")) else {
+      return false
+    }
+    return !libraries.contains(name[..<end]) && !name.hasPrefix("type..")
+  }
+}

@@ -1,0 +1,103 @@
+import CFaultlineTracer
+import FaultlineStorage
+import Foundation
+
+/// A volume shared by several machines. Each machine sees the others' changes immediately, like containers that
+/// share a page cache.
+package final class SharedVolume {
+  fileprivate let name: String
+  /// The volume's path in the volume store.
+  fileprivate let location: String
+  package let disk: HostedDisk
+  /// Whether a program synced any file in the volume.
+  var hasData = false
+  private var hasSkippedPowerLoss = false
+  private var hasLostPower = false
+
+  fileprivate init(_ source: String, _ disk: HostedDisk, at location: String) {
+    self.location = location
+    name = String(source.split(separator: "/").last ?? "")
+    self.disk = disk
+  }
+
+  /// Whether the volume's crash safety went untested. This happens if the volume had unsynced changes at a power
+  /// loss, but no power loss was ever applied to it because another machine was still using it.
+  fileprivate var isUntested: Bool { hasData && hasSkippedPowerLoss && !hasLostPower }
+
+  /// Handles a power loss on a machine that mounts the volume. Returns a description of each lost change.
+  ///
+  /// - Parameter isInUse: whether another machine that mounts the volume is still running. If so, the unsynced
+  ///   changes are kept, because that machine may have read them.
+  package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String]
+  {
+    guard !isInUse else {
+      hasSkippedPowerLoss = hasSkippedPowerLoss || disk.hasUnsyncedChanges
+      return []
+    }
+    hasLostPower = true
+    disk.endProcesses()
+    let prefix = "in the volume \(name), "
+    return disk.losePower(keeping: survival, mayLose: mayLose.map { test in { test(prefix + $0) } }).map {
+      prefix + $0
+    }
+  }
+}
+
+/// The volumes of a run that are stored outside the machines' root file systems: shared volumes and copies of
+/// read-only volumes.
+package final class RunVolumes {
+  /// The machine whose disk stores the volumes, created on first use. Unlike a host directory, its disk behaves
+  /// identically on every host, never reuses inode numbers, and is always removed when the run ends.
+  package private(set) var store: VirtualMachine?
+  private var shared: [String: SharedVolume] = [:]
+  private var directories = 0
+
+  package init() {}
+
+  package var inconclusiveReasons: [String] {
+    shared.values.filter(\.isUntested).map(\.name).sorted().map {
+      "no power loss affected the volume \($0), because another node that mounts it was running"
+    }
+  }
+
+  /// Sets the image's `volumePaths` and returns its shared volumes. An empty volume is populated with the image's
+  /// files at its mount point.
+  ///
+  /// - Parameter model: an empty file system model, or nil if the run has no power loss.
+  package func attach(to image: inout MachineImage, model: FileSystem?) throws -> [SharedVolume] {
+    guard let files = image.container else { return [] }
+    for (path, copies) in files.readOnlyCopies.sorted(by: { $0.key < $1.key }) {
+      let (directory, location) = try makeDirectory()
+      directory.restore(copies)
+      image.volumePaths[path] = location + "/copy"
+    }
+    return try files.sharedCopies.sorted { $0.key < $1.key }.map { source, copies in
+      let volume = try shared[source] ?? makeVolume(source, model: model)
+      shared[source] = volume
+      for (path, use) in files.volumes where use.source == source {
+        image.volumePaths[path] = volume.location
+      }
+      if !copies.isEmpty, FileTree.names(in: volume.disk.directory.path).isEmpty {
+        volume.disk.directory.restore(copies)
+        volume.disk.makeDurable()
+      }
+      return volume
+    }
+  }
+
+  private func makeVolume(_ source: String, model: FileSystem?) throws -> SharedVolume {
+    let (directory, location) = try makeDirectory()
+    return SharedVolume(source, HostedDisk(directory, model: model), at: location)
+  }
+
+  private func makeDirectory() throws -> (directory: NodeDirectory, location: String) {
+    let store = try store ?? VirtualMachine.withoutPeers()
+    self.store = store
+    directories += 1
+    let location = "\(MachineImage.workingDirectory)/\(directories)"
+    let path = store.root + location
+    guard mkdir(path, 0o755) == 0, chmod(path, 0o755) == 0 else { vt_fail("creating a volume") }
+    if geteuid() == 0 { chown(path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
+    return (NodeDirectory(path: path), location)
+  }
+}

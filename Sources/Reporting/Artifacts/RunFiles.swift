@@ -1,0 +1,123 @@
+import FaultlineCompression
+import FaultlineEngine
+import FaultlineHTML
+import FaultlineOutcomes
+import FaultlineRun
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineText
+import Foundation
+
+extension RunStore {
+  /// Stores all files of a finished run and returns their directory.
+  ///
+  /// - Parameters:
+  ///   - rendersReport: whether to render an HTML report.
+  ///   - gzips: whether to compress all files except the HTML report; nil to compress only if the run is large.
+  ///   - omitted: the names of files that are not stored.
+  ///   - shouldContinue: called periodically while the report is rendered.
+  /// - Throws: `Run.Interrupted` if `shouldContinue` returned false.
+  package func keep(
+    _ result: RunResult, _ summary: RunSummary, rendersReport: Bool, gzips: Bool? = nil,
+    omitting omitted: Set<String> = [], adding more: [File] = [],
+    while shouldContinue: @escaping () -> Bool = { true }
+  ) throws -> String {
+    var summary = summary
+    summary.machine = summary.machine ?? result.startedFiles.map(HostEnvironment.init(hashing:))
+    let files = File.all(result, summary) + more
+    let report = rendersReport ? [try HTMLReportFile.file(result, files, while: shouldContinue)] : []
+    var stored = files.filter { !omitted.contains($0.name) }
+    for index in stored.indices.sorted(by: { stored[$0].bytes.count > stored[$1].bytes.count }) {
+      let isTooLarge = (stored + report).reduce(0) { $0 + $1.bytes.count } > Self.compressionThreshold
+      if gzips ?? (isTooLarge && stored[index].bytes.count > Self.minCompressedFileSize) {
+        stored[index] = stored[index].gzipped
+      }
+    }
+    return try write(stored + report, scenario: summary.scenario, seed: summary.seed, digest: summary.digest)
+  }
+
+  /// The total size of a run's files, in bytes, above which they are compressed.
+  private static let compressionThreshold = 10_000_000
+  /// The minimum size in bytes of a file that is worth compressing.
+  private static let minCompressedFileSize = 500_000
+}
+
+extension RunResult {
+  package var telemetry: TelemetrySource {
+    TelemetrySource(
+      recording, scenario.telemetry, nodes: scenario.cluster.nodes.count, scenario: scenario.name,
+      run: "\(seed)-\(digest.hexadecimal.prefix(8))", version: Version.current)
+  }
+}
+
+extension RunStore.File {
+  /// Returns all files of a run except the HTML report.
+  package static func all(_ result: RunResult, _ summary: RunSummary) -> [RunStore.File] {
+    let scenario = result.scenario
+    let recording = result.recording
+    let telemetry = result.telemetry
+    let explanation = result.explanation.map {
+      [
+        RunStore.File("linearizability.json", LinearizabilityJSON.file($0)),
+        RunStore.File("linearizability.txt", Array(($0.text + "\n").utf8)),
+      ]
+    }
+    let proof = result.proof.map {
+      [
+        RunStore.File("anomaly.json", JSONText.document($0, .indented)),
+        RunStore.File("anomaly.txt", Array(($0.text + "\n").utf8)),
+      ]
+    }
+    let output = recording.output.lines.isEmpty ? [] : [RunStore.File(OutputLog.name, OutputLog.file(recording))]
+    return [
+      RunStore.File("summary.json", summary.summaryJSON()),
+      RunStore.File("history.jsonl", HistoryLines.lines(recording)),
+      RunStore.File(OTLPTrace.name, OTLPTrace.lines(telemetry)),
+      RunStore.File(OTLPMetrics.name, OTLPMetrics.lines(telemetry)),
+      RunStore.File(OpenMetricsText.name, OpenMetricsText.file(telemetry)),
+      RunStore.File(
+        "ledger.json",
+        JSONText.document(
+          Ledger(recording, hosts: scenario.hosts.names, words: scenario.faultDescription), .indented)),
+      RunStore.File(
+        TapeFile.name,
+        TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),
+      RunStore.File("scenario.yaml", Array(ScenarioWriter.yaml(scenario).utf8)),
+    ] + (explanation ?? []) + (proof ?? []) + output
+  }
+}
+
+/// Renders the HTML report that is stored with a run's other files.
+package enum HTMLReportFile {
+  package static let name = "report.html"
+
+  /// Returns the path that failure summaries link to: the run's HTML report, or its directory if there is none.
+  package static func attachment(in directory: String) -> String {
+    let report = "\(directory)/\(name)"
+    return FileManager.default.fileExists(atPath: report) ? report : directory
+  }
+
+  /// Renders the HTML report of a finished run. Replays the run unless its trace was recorded.
+  fileprivate static func file(
+    _ result: RunResult, _ files: [RunStore.File], while shouldContinue: @escaping () -> Bool
+  ) throws -> RunStore.File {
+    if let trace = result.recordedTrace { return try file(files, .success(trace.events)) }
+    let run = Run(result.scenario, seed: result.seed, telemetry: .off)
+    guard let (trace, end) = run.trace(progress: { _ in shouldContinue() }) else { throw Run.Interrupted() }
+    return try file(
+      files,
+      end.digest == result.digest ? .success(trace) : .failure(.init("the replay produced a different digest"))
+    )
+  }
+
+  package static func file(
+    _ files: [RunStore.File], _ trace: Result<EventTrace, RunRecord.Unreadable>
+  ) throws -> RunStore.File {
+    let record = try RunRecord(
+      files: { name in
+        files.first { $0.name == name }.map { .success($0.bytes) }
+          ?? .failure(.init("the run did not write this file"))
+      }, trace: trace)
+    return RunStore.File(name, RunPage(record, compressed: Gzip.compressed).bytes)
+  }
+}

@@ -1,0 +1,321 @@
+import FaultlineEngine
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineText
+
+/// Builds the narrative of a run's report: the outcome, its likely causes, and the time window to display first.
+package struct RunStory {
+  let record: RunRecord
+  var summary: RunSummary { record.summary }
+
+  /// The events leading up to and including the failure, in time order. Empty if the run did not fail.
+  package private(set) var keyEvents: [KeyEvent] = []
+
+  package init(_ record: RunRecord) {
+    self.record = record
+    keyEvents = findKeyEvents()
+  }
+
+  /// The scenario name and outcome, such as `leader-isolated failed: election-safety violated at 12.437 s on n3:
+  /// two leaders in term 5.` Never truncated, because the cause appears nowhere else.
+  package var headline: String { "\(summary.scenario) \(summary.sentence)." }
+
+  /// Short paragraphs that explain the circumstances of the failure. Empty if the run passed.
+  package var explanations: [String] {
+    guard summary.verdict != .pass else { return [] }
+    var sentences: [String] = []
+    if let explanation = record.explanation, !headline.contains(explanation.sentence) {
+      sentences.append(explanation.sentence.asSentence)
+    }
+    for expectation in violatedExpectations.dropFirst(summary.violations.isEmpty ? 1 : 0) {
+      sentences.append("Also violated: \(expectation.name), \(expectation.detail)".asSentence)
+    }
+    sentences += violatedExpectations.compactMap { expectation in
+      Self.meanings.first { expectation.name.hasPrefix($0.name) }.map { "“\($0.name.inWords)” counts \($0.words)." }
+    }
+    sentences += repetitions
+    if let moment {
+      if let trigger { sentences.append(trigger) }
+      if let roles = roles(at: moment) { sentences.append(roles) }
+      sentences.append(faults(before: moment))
+    } else if record.faults.isEmpty {
+      sentences.append(faults(before: 0))
+    } else {
+      let injected = record.faults.filter { !$0.occurrences.isEmpty }.prefix(5).map { "\($0.name) (\($0.inWords))" }
+      if !injected.isEmpty {
+        sentences.append("Injected faults: \(injected.joined(separator: "; "))".asSentence)
+      }
+    }
+    return sentences
+  }
+
+  /// Descriptions of the measures whose names are not self-explanatory.
+  private static let meanings: [(name: String, words: String)] = [
+    ("thrash", "actions repeated on the same node within a minute"),
+    ("false_alarms", "diagnoses that no fault explains"),
+    ("wrong_actions", "actions for incidents that no fault explains"),
+    ("incidents_open", "incidents still open a minute after their cause ended"),
+  ]
+
+  private var violatedExpectations: [Finding] {
+    summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" }
+  }
+
+  /// The time that the report focuses on, in nanoseconds, or nil if there is none. Usually the time of the failure.
+  package var moment: Int64? {
+    if let violation = summary.violations.first { return violation.atNS }
+    if let explanation = record.explanation { return explanation.operation.end_ns ?? explanation.operation.call_ns }
+    if let end = record.proof?.end { return RunRecord.moment(end) }
+    guard summary.verdict == .violation else { return nil }
+    // The first incident that a loop closed too early, or else the first one that was diagnosed a second time.
+    if let early = summary.incidents.first(where: { !faultsStillActive(as: $0).isEmpty }) { return early.endNS }
+    if let repeatedIncidents = repeatedIncidents.first { return repeatedIncidents[1].atNS }
+    return lastHeal ?? longestOutage?.lowerBound
+  }
+
+  /// Describes the event that the process was handling when it violated an invariant. This is the run's last event.
+  private var trigger: String? {
+    guard let trace = record.trace, let violation = summary.violations.first, let node = violation.node,
+      let last = trace.events.last, last.at == violation.atNS,
+      trace.processes.firstIndex(of: node) == Int(last.process)
+    else { return nil }
+    switch last.kind {
+    case .message where last.detail > 0, .request where last.detail > 0:
+      let index = Int(last.detail) - 1
+      let message = trace.messages[index]
+      let words = trace.summary(of: index)
+      let kind = trace.kinds[Int(message.kind)]
+      let sender = trace.processes[Int(message.from)]
+      let waited = message.outcome == .waited
+      return
+        "The violation occurred when \(node) handled \(kind) from \(sender)\(words.isEmpty ? "" : " (\(words))"), "
+        + "sent at \(HumanFormat.moment(trace.sentAt(index)))"
+        + "\(waited ? ", queued since \(HumanFormat.moment(trace.endedAt(index)))" : "")."
+    case .timer: return "The violation occurred when a timer of \(node) fired."
+    case .sync: return "The violation occurred when a disk sync on \(node) completed."
+    case .start: return "The violation occurred when \(node) started."
+    default: return nil
+    }
+  }
+
+  /// The name of the process most closely involved in the failure, which the report selects initially. Empty if no
+  /// process can be identified.
+  package var subject: String {
+    if let node = summary.violations.first?.node { return node }
+    if let early = summary.incidents.first(where: { !faultsStillActive(as: $0).isEmpty }) { return early.node }
+    if let repeatedIncidents = repeatedIncidents.first { return repeatedIncidents[0].node }
+    let words = violatedExpectations.flatMap { $0.detail.split { !$0.isLetter && !$0.isNumber } }.map(String.init)
+    return words.first { record.processes.contains($0) } ?? ""
+  }
+
+  // MARK: Control loops
+
+  /// Groups of recurring incidents. The incidents in a group have the same cause and subject, and were diagnosed by
+  /// the same node. Groups are ordered by their first recurrence.
+  private var repeatedIncidents: [[RunSummary.Incident]] {
+    summary.incidents.grouped { [$0.node, $0.cause, $0.subject] }.map(\.elements).filter { $0.count > 1 }
+      .sorted { $0[1].atNS < $1[1].atNS }
+  }
+
+  /// One sentence for each repeatedly diagnosed incident. Each gives the diagnosis times, the remediation actions,
+  /// and the number of times the incident was closed prematurely.
+  private var repetitions: [String] {
+    guard summary.violations.isEmpty, record.explanation == nil else { return [] }
+    return repeatedIncidents.prefix(3).map { group in
+      let first = group[0]
+      let count = group.count
+      let times = group.prefix(4).map { HumanFormat.moment($0.atNS) }.joined(separator: ", ")
+      let actionNames = Set(group.flatMap(\.actions).map(\.remedy)).sorted()
+      var sentence =
+        "\(first.node) diagnosed \(first.cause.inWords) of \(first.subject) \(count) times (at \(times)\(count > 4 ? ", …" : ""))"
+      if !actionNames.isEmpty { sentence += ", applied \(Self.list(actionNames))" }
+      var early: [String: Int] = [:]
+      for incident in group {
+        for name in faultsStillActive(as: incident) { early[name, default: 0] += 1 }
+      }
+      for (name, times) in early.sorted(by: { $0.key < $1.key }) {
+        sentence += ", and \(times == 1 ? "once" : "\(times) times") closed it while “\(name)” was still active"
+      }
+      return sentence + "."
+    }
+  }
+
+  /// Returns the names of the faults that were still active on an incident's hosts when the incident was closed.
+  /// Returns none for an incident about a dead node, because such an incident is closed as soon as other nodes take
+  /// over.
+  func faultsStillActive(as incident: RunSummary.Incident) -> [String] {
+    guard incident.isTrue, incident.end == "closed", let end = incident.endNS, incident.cause != "node_down" else {
+      return []
+    }
+    return activeFaults(on: [incident.node, incident.subject], at: end)
+  }
+
+  /// Returns the names of the faults that affect any of the named hosts at the given time.
+  private func activeFaults(on names: [String], at moment: Int64) -> [String] {
+    let hosts = Set(names.compactMap { record.processes.firstIndex(of: $0) })
+    let activeFaults = record.faultIntervals.filter {
+      $0.from <= moment && ($0.until ?? .max) > moment && !hosts.isDisjoint(with: $0.hosts)
+    }
+    return activeFaults.map(\.fault).distinct.map { record.faults[$0].name }
+  }
+
+  /// The latest time at which a fault ended, ignoring faults that lasted until the end of the run.
+  private var lastHeal: Int64? { record.faultIntervals.compactMap(\.until).filter { $0 < summary.virtualNS }.max() }
+
+  /// The longest period in which no operation succeeded; nil if there were no operations.
+  private var longestOutage: Range<Int64>? {
+    let times = record.operations.filter { $0.outcome == .ok }.compactMap(\.end).sorted()
+    guard let first = record.operations.first?.call else { return nil }
+    // Sorted, because the times may be out of order if the files belong to different runs.
+    let bounds = ([first, summary.virtualNS] + times).sorted()
+    return zip(bounds, bounds.dropFirst()).map { $0..<$1 }.max { $0.count < $1.count }
+  }
+
+  /// The time window that the report shows initially. It covers up to about 160 messages before the failure and 60
+  /// after it. Without a failure, the window is placed around the first fault.
+  package var focus: Range<Int64> {
+    let end = max(1, record.trace?.end.nanoseconds ?? summary.virtualNS)
+    let moment = min(max(0, moment ?? record.faultIntervals.first?.from ?? 0), end)
+    var window = max(0, moment - end / 50)..<min(end, moment + end / 100 + 1)
+    if let trace = record.trace, trace.messages.count > 0 {
+      let next = (0..<trace.messages.count).partitioningIndex { trace.sentAt($0) > moment }
+      let from = min(trace.sentAt(max(0, next - 160)), moment)
+      // If there are few messages, the window reaches back further, to include 40 of them.
+      let near = max(min(window.lowerBound, trace.sentAt(max(0, next - 40))), from)
+      let until = next + 60 < trace.messages.count ? trace.sentAt(next + 60) : end
+      window = near..<min(window.upperBound, max(until, moment + 1))
+    }
+    // Include the key events of the last second, unless there are too many messages to render.
+    if let keyEvent = keyEvents.first(where: { moment - $0.at <= 1_000_000_000 })?.at, keyEvent < window.lowerBound,
+      canRenderMessages(keyEvent, moment)
+    {
+      window = max(0, keyEvent - (moment - keyEvent) / 10)..<window.upperBound
+    }
+    return window.isEmpty ? max(0, window.lowerBound - 1)..<(window.lowerBound + 1) : window
+  }
+
+  /// Whether fewer than 1,200 messages were sent between two times, so that each of them can be drawn.
+  private func canRenderMessages(_ from: Int64, _ until: Int64) -> Bool {
+    guard let trace = record.trace else { return true }
+    return (0..<trace.messages.count).lazy.filter { (from...until).contains(trace.sentAt($0)) }.prefix(1_200).count
+      < 1_200
+  }
+
+  // MARK: Cluster state
+
+  /// Describes the nodes' roles at a time, such as `At 12.437 s n1 was leader of term 5 and n2 was down.`
+  private func roles(at moment: Int64) -> String? {
+    guard let trace = record.trace else { return nil }
+    let visibleState = trace.visibleState(at: moment)
+    let states = (0..<trace.nodes).map { node -> (who: String, what: String) in
+      var visibleState = visibleState[node]
+      // Clock errors and leases are mentioned only for nodes that violated an invariant.
+      if !summary.violations.contains(where: { $0.node == trace.processes[node] }) {
+        visibleState["clock"] = nil
+        visibleState["lease"] = nil
+      }
+      return (trace.processes[node], Self.role(visibleState))
+    }
+    let groups = states.filter { !$0.what.isEmpty }.grouped(by: \.what)
+    guard !groups.isEmpty, groups.count <= 12 else { return nil }
+    // Leaders first; else in the order of the nodes.
+    let leaders = groups.filter { $0.key.contains("leader of") }
+    let phrases = (leaders + groups.filter { !$0.key.contains("leader of") }).map { what, nodes in
+      let who = nodes.count > 8 ? "\(nodes.count) others" : Self.list(nodes.map(\.who))
+      return nodes.count == 1 ? "\(who) was \(what)" : "\(who) were \(Self.plural(what))"
+    }
+    return "At \(HumanFormat.moment(moment)) \(Self.list(phrases))."
+  }
+
+  private static func plural(_ what: String) -> String {
+    if what.hasSuffix("(self-reported)") { return what }
+    if what == "leader" { return "leaders at the same time" }
+    for role in ["follower", "candidate"] {
+      if let range = what.firstRange(of: role) {
+        return what[..<range.lowerBound] + role + "s" + what[range.upperBound...]
+      }
+    }
+    return what
+  }
+
+  /// Describes a process state, such as `paused, follower of term 3`. Empty if the process is up and has no role.
+  private static func role(_ visibleState: [String: String]) -> String {
+    let condition = visibleState["condition"] ?? "down"
+    if condition == "down" { return "down" }
+    var role = visibleState["role"] ?? visibleState["mode"].map { "\($0) (self-reported)" } ?? ""
+    if let term = visibleState["term"], !role.isEmpty { role += " of term \(term)" }
+    if let incidents = visibleState["incidents"] { role += ", with \(incidents)" }
+    let parts = (condition == "up" ? [] : [condition]) + (role.isEmpty ? [] : [role])
+    let clock = visibleState["clock"].map { ", its clock \($0)" } ?? ""
+    let lease = visibleState["lease"].map { ", its lease \($0)" } ?? ""
+    return parts.isEmpty ? "" : parts.joined(separator: ", ") + clock + lease
+  }
+
+  /// Describes the faults that were active at the given time, and up to three that ended most recently before it.
+  private func faults(before moment: Int64) -> String {
+    let choices = record.scenario.firstMatch(of: /\nchoices:\n((?:  .*\n?)+)/).map {
+      $0.1.split(separator: "\n").count
+    }
+    let fixed = choices.map {
+      " \(HumanFormat.count(UInt64($0), "random choice")) \($0 == 1 ? "is" : "are") pinned by the scenario."
+    }
+    guard !record.faults.isEmpty else { return "No fault was injected in this run.\(fixed ?? "")" }
+    let faultIntervals = faultIntervals(until: moment)
+    // List faults on the subject first, then by start time.
+    let activeFaults = faultIntervals.filter { $0.until.map { $0 >= moment } ?? true }
+    let ranked =
+      activeFaults.filter { $0.hosts.contains(subject) } + activeFaults.filter { !$0.hosts.contains(subject) }
+    var sentence =
+      activeFaults.isEmpty
+      ? "No fault was active at that time"
+      : "Active faults: "
+        + ranked.map { interval in
+          let end = interval.until.map { " until \(HumanFormat.moment($0))" } ?? ""
+          return "\(interval.name) since \(HumanFormat.moment(interval.from))\(end)"
+        }.joined(separator: "; ")
+    let over = faultIntervals.filter { ($0.until ?? .max) < moment }.sorted { $0.until! > $1.until! }
+    if !over.isEmpty {
+      let listed = over.prefix(3).map { interval in
+        let from = HumanFormat.moment(interval.from)
+        let until = HumanFormat.moment(interval.until!)
+        let time = interval.until == interval.from ? "at \(from)" : "from \(from) to \(until)"
+        return "\(interval.name) \(time), which had ended \(HumanFormat.duration(moment - interval.until!)) before"
+      }
+      sentence += ". Before that: " + listed.joined(separator: "; ")
+      if over.count > 3 { sentence += "; and \(over.count - 3) earlier" }
+    }
+    return sentence + "."
+  }
+
+  /// Returns the fault occurrences that started by the given time, merging identical ones that overlap.
+  private func faultIntervals(until moment: Int64) -> [(name: String, hosts: [String], from: Int64, until: Int64?)]
+  {
+    let faultIntervals = record.faultIntervals.filter { $0.from <= moment }.enumerated().sorted {
+      ($0.element.from, $0.offset) < ($1.element.from, $1.offset)
+    }
+    var merged: [(name: String, hosts: [String], from: Int64, until: Int64?)] = []
+    for (_, interval) in faultIntervals {
+      let hosts = interval.hosts.map { record.processes[$0] }
+      let omitsHosts = hosts.count > 8 || hosts.allSatisfy { interval.action.contains($0) }
+      let name = "“\(interval.action)”" + (omitsHosts ? "" : " (\(hosts.joined(separator: ", ")))")
+      if let index = merged.lastIndex(where: { $0.name == name && ($0.until ?? .max) >= interval.from }) {
+        if let end = merged[index].until { merged[index].until = interval.until.map { max($0, end) } }
+      } else {
+        merged.append((name, hosts, interval.from, interval.until))
+      }
+    }
+    return merged
+  }
+
+  private static func list(_ words: [String]) -> String {
+    guard words.count > 1 else { return words.first ?? "" }
+    return words.dropLast().joined(separator: ", ") + " and " + words.last!
+  }
+}
+
+extension String {
+  /// The string with its first letter in uppercase.
+  package var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
+
+  fileprivate var asSentence: String { hasSuffix(".") ? self : self + "." }
+}

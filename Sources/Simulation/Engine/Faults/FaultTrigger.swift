@@ -1,0 +1,120 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// An event in a real program that starts a fault, such as "before the third rename on n2".
+package struct FaultTrigger: Hashable, Sendable {
+  /// A category of system call. All categories except `send` operate on a file on disk. The order of the cases must
+  /// match the corresponding C enum in `CTracer`.
+  package enum Call: String, CaseIterable, Sendable {
+    case write, truncate, sync, create, rename, remove, read, send
+
+    /// The system calls that can change what a disk would contain after a power loss.
+    package static let changes: [Call] = [.write, .truncate, .sync, .create, .rename, .remove]
+  }
+
+  package enum Event: Hashable, Sendable {
+    case before([Call])
+    case after([Call])
+    /// The program wrote an output line that matches this regular expression.
+    case line(String)
+    /// The function with this name is called.
+    case function(String)
+  }
+
+  /// The nodes to watch for the event. Matching events on all of these nodes count toward `nth`.
+  package var nodes: [NodeID]
+  package var event: Event
+  /// A glob pattern for the file's path or name; nil matches any file.
+  package var path: String?
+  /// Whether the trigger ignores events unless the node has unsynced file changes.
+  package var needsUnsynced = false
+  /// Which matching event fires the trigger: 1 for the first, 2 for the second, and so on. The count continues
+  /// across restarts.
+  package var nth: Int
+  /// The maximum time to wait for the trigger; nil waits until the end of the run.
+  package var timeout: Nanoseconds?
+
+  package init(_ event: Event, on nodes: [NodeID], path: String? = nil, nth: Int = 1) {
+    self.nodes = nodes
+    self.event = event
+    self.path = path
+    self.nth = nth
+  }
+
+  /// Describes the trigger, for example `before the 3rd rename of *.tmp on n2`.
+  package func describe(_ names: (NodeID) -> String) -> String {
+    let ending = (11...13).contains(nth % 100) || nth % 10 > 3 ? "th" : ["th", "st", "nd", "rd"][nth % 10]
+    let ordinal = "the \(nth)\(ending)"
+    func name(_ calls: [Call]) -> String { alternatives(calls.map(\.rawValue)) }
+    let what =
+      switch event {
+      case .before(let calls): "before \(ordinal) \(name(calls))"
+      case .after(let calls): "after \(ordinal) \(name(calls))"
+      case .line(let pattern): "after \(ordinal) line matching \(quoted(pattern))"
+      case .function(let name): "at \(ordinal) call of \(name)"
+      }
+    let condition = (path.map { " of \($0)" } ?? "") + (needsUnsynced ? " with unsynced changes" : "")
+    return what + condition + " on " + alternatives(nodes.map(names))
+  }
+
+  /// Returns the keys of a fault's `when` section. If `nodes` is omitted, the parsed node list is empty.
+  package static func keys(_ hosts: Hosts) -> Section<FaultTrigger> {
+    Section("The event in a real program that triggers the fault.", FaultTrigger(.before([]), on: [])) {
+      Key(
+        "nodes", \.nodes, .nodes(hosts.nodes),
+        "The nodes to watch for the event. A fault that targets `random` affects the node where it occurs."
+      ).otherwise("the fault's hosts, or all nodes")
+      Key<FaultTrigger>(
+        "before", .calls,
+        "The system calls before which the fault is triggered: one or more of `write`, `truncate`, `sync`, "
+          + "`create`, `rename`, `remove`, `read` and `send`.",
+        get: { if case .before(let calls) = $0.event, !calls.isEmpty { calls } else { nil } },
+        set: { $0.event = .before($1) })
+      Key<FaultTrigger>(
+        "after", .calls, "The system calls after which the fault is triggered. See `before` for the values.",
+        get: { if case .after(let calls) = $0.event { calls } else { nil } }, set: { $0.event = .after($1) })
+      Key<FaultTrigger>(
+        "line", .text, "A regular expression for the line of program output that triggers the fault.",
+        get: { if case .line(let pattern) = $0.event { pattern } else { nil } }, set: { $0.event = .line($1) })
+      Key<FaultTrigger>(
+        "function", .text,
+        "The name of a function, in an executable or shared library, that triggers the fault when called.",
+        get: { if case .function(let name) = $0.event { name } else { nil } }, set: { $0.event = .function($1) })
+      Key(
+        "path", \.path, .text,
+        "The files on which a system call triggers the fault, as a glob for the path or name, such as `*.wal`.")
+      Key(
+        "unsynced", \.needsUnsynced, .flag,
+        "Whether the trigger ignores events unless the node has unsynced file changes."
+      )
+      .written { $0.needsUnsynced }
+      Key(
+        "nth", \.nth, .integer(1...1_000_000_000),
+        "Which matching event triggers the fault: 1 is the first event after the fault's `at` time.")
+      Key(
+        "within", \.timeout, .positiveDuration,
+        "How long to wait for the trigger after the fault's `at` time. On timeout, the fault is skipped.")
+    } check: { trigger, fields throws(ScenarioError) in
+      _ = try fields.exactlyOne(of: ["before", "after", "line", "function"])
+      switch trigger.event {
+      case .before(let calls) where !calls.contains(.send), .after(let calls) where !calls.contains(.send): break
+      default:
+        if let path = fields.optional("path") { throw path.keyError("a path applies only to file system calls") }
+      }
+    }
+  }
+}
+
+extension Format<[FaultTrigger.Call]> {
+  /// A system call category, or a list of categories.
+  static let calls = Format(
+    read: { field throws(ScenarioError) in
+      try field.oneOrMore("system calls, such as write or sync").map(Format<FaultTrigger.Call>.word.read)
+    },
+    write: { $0.count == 1 ? $0[0].rawValue : CanonicalYAML.list($0.map(\.rawValue)) },
+    schema: [
+      "anyOf": [
+        Format<FaultTrigger.Call>.word.schema, ["type": "array", "items": Format<FaultTrigger.Call>.word.schema],
+      ]
+    ])
+}

@@ -1,0 +1,222 @@
+import FaultlineEngine
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+
+extension ScenarioReader {
+  package static func faultContext(of scenario: Scenario, _ hosts: Hosts? = nil) -> FaultContext {
+    FaultContext(
+      hosts: hosts ?? scenario.hosts, links: LinkKinds(scenario.network).all, resources: scenario.resources,
+      span: FaultSpan(duration: scenario.duration, healAt: scenario.healAt))
+  }
+
+  /// Reads one fault, such as `{at: 1s, crash: n1}`.
+  package static func fault(text: String, _ context: FaultContext) throws(ScenarioError) -> PlannedFault? {
+    guard let tree = try YAMLTree.read(text: text, file: "<fault>") else { return nil }
+    let field = Field(name: "fault", keyLocation: tree.location, value: tree)
+    return try fault(field, FaultParameters.once(context.hosts), context, position: 1)
+  }
+
+  /// A cache of parsed faults, which most points of a sweep share.
+  struct FaultCache {
+    fileprivate static let limit = 32
+    fileprivate var all: [(text: Tree?, context: FaultContext, faults: [PlannedFault], needsLinks: Bool)] = []
+  }
+
+  static func faults(_ field: Field?, _ context: FaultContext, _ known: inout FaultCache) throws(ScenarioError)
+    -> [PlannedFault]
+  {
+    let same = known.all.last { text, old, _, needsLinks in
+      old.span == context.span && old.resources == context.resources && (!needsLinks || old.links == context.links)
+        && old.hosts == context.hosts && text == field?.value
+    }
+    if let same { return same.faults }
+    let faults = try faults(field, context)
+    let needsLinks = faults.flatMap(\.actions).contains { $0.fault is LinkFault }
+    known.all = known.all.suffix(FaultCache.limit) + [(field?.value, context, faults, needsLinks)]
+    return faults
+  }
+
+  private static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
+    var faults: [PlannedFault] = []
+    var seen: Set<UInt32> = []
+    let single = FaultParameters.once(context.hosts)
+    for (index, element) in try (field?.list("a list of faults") ?? []).enumerated() {
+      let fault = try fault(element, single, context, position: index + 1)
+      guard seen.insert(fault.id).inserted else {
+        throw ScenarioError(
+          at: (element.inner("id") ?? element).value.location,
+          "\(element.name): a second fault has the id \(fault.id); expected unique ids "
+            + "(the default is the list position)")
+      }
+      faults.append(fault)
+    }
+    return faults
+  }
+
+  private static func fault(
+    _ element: Field, _ single: Section<FaultParameters>, _ context: FaultContext, position: Int
+  ) throws(ScenarioError) -> PlannedFault {
+    guard case .map(let entries) = element.value.content else {
+      throw element.mismatch(expected: "a map such as {at: 10s, for: 5s, crash: leader}")
+    }
+    // Timed and repeating faults have different keys. If a fault has none of them, the error suggests the keys of both.
+    let present = Set(entries.map(\.key))
+    let repeats = !present.isDisjoint(with: ["every", "between", "one_of"])
+    guard repeats || !present.isDisjoint(with: ["at", "when"]) else {
+      let keys =
+        single.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
+      _ = try FieldReader(element.value, name: element.name, keys: keys)
+      throw element.error(
+        "this fault has no start time; expected 'at', 'when', or 'every' with 'between' and 'one_of'")
+    }
+    if repeats, let at = entries.first(where: { $0.key == "at" || $0.key == "when" }) {
+      throw ScenarioError(
+        at: at.location,
+        "\(element.name): '\(at.key)' is for one-time faults and 'every' is for repeating faults; use only one of them"
+      )
+    }
+    let fields = try FieldReader(
+      element.value, name: element.name,
+      keys: repeats
+        ? FaultParameters.repeating.names : single.names + Grammar.actions + Grammar.modes.map(\.mode))
+    if let field = fields.optional("when") { try context.requireRealPrograms(field) }
+    var terms = try (repeats ? FaultParameters.repeating : single).read(fields)
+    let schedule = repeats ? try repeating(terms, fields, context) : try once(terms, fields, context)
+    if terms.trigger?.nodes.isEmpty == true, case .once(_, _, let action) = schedule {
+      let all = context.hosts.nodes.indices.map { NodeID(UInt32($0)) }
+      let named = all.filter((action.sides.first ?? []).contains)
+      terms.trigger?.nodes = named.isEmpty ? all : named
+    }
+    let name = terms.name ?? context.hosts.name(schedule, at: terms.trigger)
+    var fault = PlannedFault(
+      id: terms.id ?? UInt32(position), name: name, schedule: schedule, trigger: terms.trigger)
+    fault.choiceKey = terms.choiceKey
+    if let length = terms.length, length != .constant(length.limit) { fault.length = length }
+    return fault
+  }
+
+  /// Rejects faults that could begin at `heal_at` or later, for scenarios with `heal: core`.
+  static func rejectLateFaults(_ faults: [PlannedFault], _ field: Field?, _ span: FaultSpan) throws(ScenarioError) {
+    guard let field, let elements = try? field.list("a list of faults") else { return }
+    for (fault, element) in zip(faults, elements) {
+      let last: Instant
+      switch fault.schedule {
+      case .once(let at, _, _): last = at
+      case .repeating(let nemesis): last = nemesis.to - Nanoseconds(1)
+      }
+      guard last >= span.healAt else { continue }
+      throw ScenarioError(
+        at: element.value.location,
+        "\(field.name): with 'heal: core' no fault may start after heal_at, \(Units.text(span.healAt - .zero)), but this "
+          + "fault could; schedule it earlier")
+    }
+  }
+
+  // MARK: Once
+
+  private static func once(
+    _ terms: FaultParameters, _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> PlannedFault.Schedule {
+    let span = context.span
+    let end = Instant.zero + span.duration
+    let atField = try fields.required(fields.optional("at") == nil ? "when" : "at")
+    guard terms.at < end else {
+      throw atField.mismatch(expected: "a time before the end of the run, at \(Units.text(span.duration))")
+    }
+    let (action, field) = try action(fields, context)
+    if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
+    if terms.trigger != nil, terms.length == nil {
+      throw try fields.required("when").keyError("the fault has no duration; 'when' requires 'for'")
+    }
+    if terms.trigger == nil, action.fault is HoldThread {
+      throw field.keyError("this fault stops the thread that reaches a trigger; add a 'when' key")
+    }
+    guard terms.length != nil || terms.at < span.healAt else {
+      throw atField.mismatch(
+        expected:
+          "a time before heal_at, \(Units.text(span.healAt - .zero)), because a fault without 'for' lasts until then"
+      )
+    }
+    let until = terms.length.map { terms.at + $0.limit } ?? span.healAt
+    if let lasting = fields.optional("for"), until > end {
+      throw lasting.error(
+        "the fault would end at \(CanonicalYAML.moment(until)); "
+          + "expected it to end within the duration of \(Units.text(span.duration))")
+    }
+    try action.fault.check(lasting: terms.length?.minimum ?? until - terms.at, field, context)
+    return .once(at: terms.at, until: until, action)
+  }
+
+  /// Returns whether the action is instantaneous. Throws if an instantaneous action is given a duration with the
+  /// `for` key.
+  private static func isInstant(_ action: FaultAction, _ fields: FieldReader) throws(ScenarioError) -> Bool {
+    guard let name = action.fault.instantName else { return false }
+    guard let lasting = fields.optional("for") else { return true }
+    throw lasting.keyError("\(name) is instantaneous; expected no 'for'")
+  }
+
+  // MARK: Repeating
+
+  private static func repeating(
+    _ terms: FaultParameters, _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> PlannedFault.Schedule {
+    guard terms.every.minimum >= .milliseconds(1) else {
+      throw try fields.required("every").error(
+        "the shortest interval is \(Units.text(terms.every.minimum)); expected at least 1ms")
+    }
+    let actions = try fields.required("one_of")
+    var branches: [PlannedFault.Branch] = []
+    // The default timeout of an operator action.
+    let limit = min(.seconds(30), context.span.duration - terms.between.upperBound)
+    for element in try actions.list("a list of actions") { branches.append(try branch(element, limit, context)) }
+    guard !branches.isEmpty else { throw actions.error("found an empty list; expected at least one action") }
+    let from = terms.between.lowerBound
+    let to = terms.between.upperBound
+    let end = branches.reduce(to) { max($0, to + $1.duration) }
+    guard end <= context.span.duration else {
+      throw try fields.required("between").error(
+        "the last fault could end at \(Units.text(end)); "
+          + "expected it to end within the duration of \(Units.text(context.span.duration))")
+    }
+    return .repeating(
+      PlannedFault.Nemesis(
+        every: terms.every, from: .zero + from, to: .zero + to, branches: branches, swarms: terms.swarms,
+        oneAtATime: terms.oneAtATime))
+  }
+
+  static func branch(_ element: Field, _ limit: Nanoseconds, _ context: FaultContext) throws(ScenarioError)
+    -> PlannedFault.Branch
+  {
+    let keys = FaultParameters.branch.names + Grammar.actions + Grammar.modes.map(\.mode)
+    let fields = try FieldReader(element.value, name: element.name, keys: keys)
+    let terms = try FaultParameters.branch.read(fields)
+    let (action, field) = try action(fields, context)
+    if try isInstant(action, fields) {
+      return PlannedFault.Branch(action: action, duration: .zero, weight: terms.weight)
+    }
+    if (action.fault as? any Action)?.lasts != false || limit <= .zero { _ = try fields.required("for") }
+    var branch = PlannedFault.Branch(action: action, duration: limit, weight: terms.weight)
+    branch.length = terms.length ?? branch.length
+    try action.fault.check(lasting: branch.length.minimum, field, context)
+    return branch
+  }
+
+  // MARK: Actions
+
+  /// Parses the action of a one-time fault, or of one branch of a repeating fault. Returns the action and the YAML
+  /// field that defines it.
+  private static func action(
+    _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> (FaultAction, Field) {
+    let (key, field) = try fields.exactlyOne(of: Grammar.actions)
+    for (mode, action) in Grammar.modes where action != key {
+      guard let field = fields.optional(mode) else { continue }
+      throw ScenarioError(at: field.keyLocation, "\(field.name) belongs to a \(action); found it with '\(key)'")
+    }
+    guard let kind = FaultContext.allKinds.first(where: { $0.key == key }) else {
+      throw field.mismatch(expected: alternatives(Grammar.actions))
+    }
+    return (try kind.read(fields, context), field)
+  }
+}

@@ -1,0 +1,51 @@
+import FaultlineEngine
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// Human-readable fault names for reports, such as `partition leader→others at 10s`.
+extension Hosts {
+  /// Returns the default name of a fault, truncated to 200 characters (the limit for names in scenarios).
+  package func name(_ schedule: PlannedFault.Schedule, at trigger: FaultTrigger? = nil) -> String {
+    switch schedule {
+    case .once(let at, _, let action):
+      shortened("\(action.fault.name(self)) \(beginning(at: trigger, from: at))")
+    case .repeating(let nemesis):
+      shortened(
+        alternatives(
+          nemesis.branches.prefix(4).map { $0.action.fault.name(self) }
+            + (nemesis.branches.count > 4 ? ["others"] : []))
+          + " from \(Units.text(nemesis.from - .zero)) to \(Units.text(nemesis.to - .zero))")
+    }
+  }
+
+  private func beginning(at trigger: FaultTrigger?, from time: Instant) -> String {
+    guard let trigger else { return "at \(Units.text(time - .zero))" }
+    return trigger.describe(name(of:)) + (time == .zero ? "" : " from \(Units.text(time - .zero))")
+  }
+
+  fileprivate func shortened(_ name: String) -> String {
+    name.unicodeScalars.count > 200 ? String(name.unicodeScalars.prefix(199)) + "…" : name
+  }
+}
+
+extension Scenario {
+  /// Describes an action whose selectors are resolved, with its parameters: `partition n1,n2 | n3,n4,n5`, `clock
+  /// {nodes: n1, step: -30s}`.
+  package func faultDescription(of action: FaultAction) -> String {
+    guard type(of: action.fault).showsSettings else { return action.fault.name(hosts) }
+    return hosts.shortened(
+      action.fault.written(FaultContext(hosts: hosts)).map { "\($0.key) \($0.value)" }.joined(separator: ", "))
+  }
+
+  /// Returns the name of a one-time fault. For a repeating fault, returns the name of the action at index `branch`.
+  package func faultDescription(ofFault fault: Int, branch: Int) -> String {
+    guard case .repeating(let nemesis) = faults[fault].schedule else { return faults[fault].name }
+    return nemesis.branches[branch].action.fault.name(hosts)
+  }
+
+  /// Resets every fault to its default name.
+  package mutating func nameFaults() {
+    let hosts = hosts
+    for (index, fault) in faults.enumerated() { faults[index].name = hosts.name(fault.schedule, at: fault.trigger) }
+  }
+}

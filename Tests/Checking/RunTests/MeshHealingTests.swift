@@ -1,0 +1,121 @@
+import FaultlineControlLoop
+import FaultlineEngine
+import FaultlineMeshProgram
+import FaultlinePrimitives
+import FaultlineRun
+import FaultlineScenarios
+import FaultlineTestTraits
+import Testing
+
+@Suite("End-to-end mesh healing")
+struct MeshHealingTests {
+  /// Runs the scenario, expects no violation, and returns a lookup for the maximum of each measure.
+  private func run(_ scenario: Scenario) throws -> (Scenario.Measure) -> Double {
+    let result = try Run(scenario, telemetry: .off).perform()
+    #expect(result.violations.isEmpty)
+    return { measure in result.figures.first { $0.measure == measure }?.value(.max) ?? 0 }
+  }
+
+  @Test("A leaving node hands over its keys, even if the control loops apply no remediation", .slow)
+  func leave() throws {
+    let value = try run(Repository.read("mesh/churn.yaml", ("cluster.mesh.healing.policy", "none")))
+    #expect(value(.availability) > 95 && value(.remedies) == 0)
+  }
+
+  @Test("Requests use upstream nodes round-robin, even if each request needs a name lookup", .slow)
+  func upstream() throws {
+    let value = try run(
+      Repository.read(
+        "mesh/heal-name-service.yaml", ("cluster.mesh.healing", "off"), ("cluster.mesh.dependencies.ttl", "1ms"),
+        ("faults", "[{at: 0s, crash: n11}]")))
+    // For 80 % of the run, half of the calls fail, as do the requests for n11's keys.
+    #expect((52...59).contains(value(.availability)))
+  }
+
+  @Test("A response that lacks both upstream data and a log record counts as degraded only once", .slow)
+  func degraded() throws {
+    let value = try run(
+      Repository.read(
+        "mesh/heal-upstream.yaml", ("cluster.mesh.dependencies", "{upstream: [n12], log: true}"),
+        (
+          "faults",
+          "[{at: 5s, crash: n12}, {at: 5s, disk: {nodes: [n4, n5, n6, n7, n8, n9, n10, n11], stall: true}}]"
+        ),
+        ("cluster.mesh.healing.coordinators", "[n1, n2, n3]")))
+    #expect(value(.degradedAnswers) > value(.operationsOK) * 0.7 && value(.degradedAnswers) <= value(.operationsOK))
+  }
+
+  @Test("A node with an unresponsive advisor switches to the next one long before declaring it dead", .slow)
+  func advisor() throws {
+    let value = try run(
+      Repository.read(
+        "mesh/heal-what-if.yaml", ("cluster.mesh.suspicion", "100"),
+        ("cluster.mesh.healing.arrangement", "hierarchy"),
+        ("faults", "[{at: 14s, pause: n1}, {at: 15s, load: {nodes: n4, cpu: 97%, of: host}}]")))
+    #expect(value(.remedies) >= 1)
+  }
+
+  @Test(
+    "The arrangement determines which node diagnoses a fault on n7, and every arrangement heals it", .slow,
+    arguments: [("node", "n7"), ("hierarchy", "n7"), ("region", "n5"), ("central", "n3")])
+  func arrangements(arrangement: String, host: String) throws {
+    // n1, the first coordinator, is down.
+    let scenario = try Repository.read(
+      "mesh/heal-central.yaml", ("cluster.mesh.healing.arrangement", arrangement),
+      ("cluster.mesh.healing.region_size", "4"),
+      ("faults", "[{at: 1s, crash: n1}, {at: 30s, load: {nodes: n7, cpu: 97%}}]"))
+    var simulation = try #require(scenario.cluster.mesh).simulation(of: scenario, seed: 1)
+    _ = simulation.run(until: .zero + .seconds(80))
+    let events = simulation.checker.healingEvents
+    #expect(events.filter { $0.kind == .diagnosed(.runaway, NodeID(6)) }.map(\.host.name) == [host])
+    #expect(events.contains { $0.kind == .closed(.recovered, NodeID(6)) })
+  }
+
+  @Test(
+    "A central loop meets the expectations of scenarios that were written for a loop in each node", .slow,
+    arguments: ["lossy-node", "partition", "limit", "scale", "cache", "upstream"])
+  func central(fault: String) throws {
+    let scenario = try Repository.read("mesh/heal-\(fault).yaml", ("cluster.mesh.healing.arrangement", "central"))
+    #expect(try Run(scenario, telemetry: .off).perform().verdict == .pass)
+  }
+
+  @Test(
+    "A central loop respects the restart limit if restarts are slow or another supervisor requested them", .slow,
+    arguments: [("35s", ""), ("5s", ", {at: 20s, for: 110s, partition: {isolate: n1}}")])
+  func centralLimit(restart: String, fault: String) throws {
+    let scenario = try Repository.read(
+      "mesh/heal-limit.yaml", ("cluster.mesh.healing.arrangement", "central"), ("cluster.restart_after", restart),
+      ("duration", "330s"),
+      ("faults", "[{at: 10s, for: 300s, leak: {nodes: n4, rate: 8MB/s}}\(fault)]"))
+    let incidents = try Run(scenario, telemetry: .off).perform().incidents.filter { $0.cause == "memory_pressure" }
+    #expect(incidents.flatMap(\.actions).count { $0.remedy == "restart" } == 2)
+    #expect(incidents.contains { $0.handedOver != nil })
+  }
+
+  @Test("A mesh that is large enough for prefetching serves requests while a node crashes", .slow)
+  func large() throws {
+    let value = try run(
+      scenario(
+        """
+        faultline: 1
+        name: large
+        duration: 3s
+        cluster:
+          nodes: 2000
+          program: mesh
+          mesh: {topology: {small_world: {shortcuts: 2}}, hello: 1s, requests: 1000/s}
+        network: {transport: datagram, latency: 1ms..5ms}
+        faults: [{at: 500ms, crash: n2000}]
+        expect: [safety]
+        """))
+    #expect(value(.operationsOK) > 900)
+  }
+
+  @Test("Repeatedly paused nodes declare healthy nodes dead with SWIM, and far less often with Lifeguard")
+  func lifeguard() throws {
+    let swim = try run(Repository.read("mesh/lifeguard.yaml", ("cluster.mesh", "{hello: none, suspicion: 1}")))
+    let lifeguard = try run(Repository.read("mesh/lifeguard.yaml"))
+    #expect(swim(.falseDeathsOfHealthy) > 0 && lifeguard(.falseDeathsOfHealthy) < swim(.falseDeathsOfHealthy) / 4)
+    #expect(swim(.falseDeaths) > swim(.falseDeathsOfHealthy))
+  }
+}
