@@ -2,6 +2,17 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../files/accesses.h"
+#include "../files/poll.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../machine/triggers.h"
+#include "../machine/watchdog.h"
+#include "../processes/threads.h"
+#include "dispatch.h"
+#include "handlers.h"
+#include "log.h"
+#include "tracing.h"
 #include <asm/prctl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
@@ -13,24 +24,6 @@
 #include <sys/prctl.h>
 
 // MARK: System call table
-
-#define HARMLESS(name, signature)
-#define EMULATED(name, signature) int64_t handle_##name(thread *);
-#define ISOLATED(name, signature) int64_t handle_##name(thread *);
-#define CONTAINER(name, signature) int64_t handle_##name(thread *);
-#define SHARED(name, signature) int64_t handle_##name(thread *);
-#define REJECTED(name, error)
-#define OPTIONAL(name, error)
-#define NEXT(number)
-#include "table.h"
-#undef HARMLESS
-#undef EMULATED
-#undef ISOLATED
-#undef CONTAINER
-#undef SHARED
-#undef REJECTED
-#undef OPTIONAL
-#undef NEXT
 
 #define HARMLESS(name, signature) {#name, signature, HARMLESS, NULL, 0},
 #define EMULATED(name, signature) {#name, signature, EMULATED, handle_##name, 0},

@@ -3,6 +3,15 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../files/descriptors.h"
+#include "../machine/machine.h"
+#include "../network/sockets.h"
+#include "../processes/threads.h"
+#include "dispatch.h"
+#include "log.h"
+#include "memory.h"
+#include "tracing.h"
 #include <search.h>
 #include <stdarg.h>
 

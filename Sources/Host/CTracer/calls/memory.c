@@ -1,51 +1,15 @@
-// Memory allocation in the tracer, and access to the memory of traced programs.
+// Access to the memory of traced programs.
 
 #include "../tracer.h"
 #if IS_SUPPORTED
-#include <stdarg.h>
+#include "../processes/threads.h"
+#include "handlers.h"
+#include "memory.h"
 #include <sys/random.h>
 #include <sys/sysmacros.h>
 
 /// The maximum number of bytes that Linux transfers in one system call.
 #define MAX_TRANSFER_SIZE 0x7FFFF000
-
-// MARK: Tracer memory
-
-void *allocate(size_t size) {
-  void *memory = calloc(1, size ? size : 1);
-  if (!memory) vt_fail("allocating memory");
-  return memory;
-}
-
-void *extend(buffer *buffer, size_t count) {
-  buffer->count += count;
-  if (buffer->count >= buffer->capacity) {
-    buffer->capacity = 2 * buffer->count + 64;
-    buffer->bytes = realloc(buffer->bytes, buffer->capacity);
-    if (!buffer->bytes) vt_fail("allocating memory");
-  }
-  return buffer->bytes + buffer->count - count;
-}
-
-void append(buffer *buffer, const void *bytes, size_t count) {
-  if (count) memcpy(extend(buffer, count), bytes, count);
-}
-
-void remove_bytes(buffer *buffer, size_t offset, size_t count) {
-  buffer->count -= count;
-  if (count) memmove(buffer->bytes + offset, buffer->bytes + offset + count, buffer->count - offset);
-}
-
-void print(buffer *buffer, const char *format, ...) {
-  va_list arguments;
-  va_start(arguments, format);
-  int length = vsnprintf(NULL, 0, format, arguments);
-  va_end(arguments);
-  va_start(arguments, format);
-  // `extend` reserves one extra byte for the terminator.
-  vsnprintf(extend(buffer, length), length + 1, format, arguments);
-  va_end(arguments);
-}
 
 // MARK: Program memory
 

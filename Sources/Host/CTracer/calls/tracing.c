@@ -2,6 +2,11 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../files/descriptors.h"
+#include "../machine/watchdog.h"
+#include "../processes/threads.h"
+#include "dispatch.h"
+#include "tracing.h"
 
 /// The length of the `syscall` instruction in bytes.
 #define CALL_LENGTH 2

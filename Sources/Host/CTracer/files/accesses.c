@@ -2,6 +2,11 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/memory.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "accesses.h"
+#include "paths.h"
 
 typedef struct {
   long call;

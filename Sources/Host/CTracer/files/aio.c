@@ -3,6 +3,19 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../machine/triggers.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "descriptors.h"
+#include "disk.h"
+#include <linux/aio_abi.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 

@@ -4,6 +4,16 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "../time/page.h"
+#include "bytecode.h"
+#include "descriptors.h"
+#include "paths.h"
+#include "status.h"
 #include <sys/statvfs.h>
 
 #define DIRECTORY "__pycache__"

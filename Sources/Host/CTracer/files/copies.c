@@ -4,6 +4,21 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/memory.h"
+#include "../machine/assertions.h"
+#include "../machine/isolation.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../machine/triggers.h"
+#include "../network/sockets.h"
+#include "../processes/threads.h"
+#include "descriptors.h"
+#include "disk.h"
+#include "poll.h"
+#include "status.h"
 
 /// The source or the target of a copy.
 typedef struct {

@@ -2,6 +2,12 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/tracing.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "descriptors.h"
 #include <search.h>
 
 int copy_descriptor(const thread *self, int descriptor) {

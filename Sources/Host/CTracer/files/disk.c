@@ -3,6 +3,24 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/instructions.h"
+#include "../machine/isolation.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../machine/triggers.h"
+#include "../machine/watchdog.h"
+#include "../processes/threads.h"
+#include "descriptors.h"
+#include "disk.h"
+#include "paths.h"
+#include "status.h"
+#include "transfers.h"
 #include <sys/mman.h>
 
 static bool is_shared(const vt_machine *machine, dev_t device) {

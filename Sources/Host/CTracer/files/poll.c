@@ -3,6 +3,20 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/scheduler.h"
+#include "../network/sockets.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "../time/go.h"
+#include "../time/page.h"
+#include "descriptors.h"
+#include "poll.h"
 
 void free_poll_set(thread *self) {
   for (nfds_t index = 0; index < self->file_count; index++) close_descriptor(&self->copies[index].fd);

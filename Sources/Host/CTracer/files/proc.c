@@ -3,6 +3,22 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../network/interfaces.h"
+#include "../processes/resources.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "../time/page.h"
+#include "descriptors.h"
+#include "status.h"
+#include "transfers.h"
 #include <ctype.h>
 #include <sys/sysmacros.h>
 

@@ -2,6 +2,22 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/assertions.h"
+#include "../machine/isolation.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "../processes/users.h"
+#include "../time/clocks.h"
+#include "../time/page.h"
+#include "bytecode.h"
+#include "descriptors.h"
+#include "status.h"
 #include <dirent.h>
 #include <linux/magic.h>
 #include <search.h>

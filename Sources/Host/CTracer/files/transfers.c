@@ -2,6 +2,26 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/assertions.h"
+#include "../machine/isolation.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../machine/triggers.h"
+#include "../network/sockets.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/timers.h"
+#include "descriptors.h"
+#include "disk.h"
+#include "poll.h"
+#include "status.h"
+#include "transfers.h"
 #include <sys/inotify.h>
 #include <sys/sysmacros.h>
 
@@ -202,7 +222,7 @@ static int64_t write_file(thread *self, const open_file *file, const transfer *t
 
 // MARK: Handlers
 
-int64_t transfer_bytes(thread *self, int descriptor, transfer *transfer) {
+static int64_t transfer_bytes(thread *self, int descriptor, transfer *transfer) {
   if (descriptor == ASSERTION_DESCRIPTOR && transfer->writes) return capture_assertions(self, transfer->data, true);
   SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return file.error;

@@ -3,6 +3,18 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../processes/threads.h"
+#include "../time/page.h"
+#include "assertions.h"
+#include "isolation.h"
+#include "machine.h"
+#include "scheduler.h"
 
 // The shared library is assembled here, so that no compiler is needed to run a node, and it needs no C library. It
 // is one ELF segment (System V ABI, chapters 4 and 5). It is writable because older loaders change the dynamic

@@ -4,6 +4,15 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/log.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "../time/page.h"
+#include "computing.h"
+#include "machine.h"
+#include "scheduler.h"
+#include "watchdog.h"
 
 /// The real CPU time that a thread may use between system calls before it is preempted in favor of other threads.
 #define MAX_TURN_TIME (2 * SECOND)

@@ -5,6 +5,14 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../processes/threads.h"
+#include "coverage.h"
+#include "machine.h"
+#include "triggers.h"
 
 void set_probes(thread *self, int descriptor, pointer base) {
   vt_machine *machine = self->machine;

@@ -2,6 +2,7 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "instructions.h"
 
 // The operand encoding that follows each opcode:
 //

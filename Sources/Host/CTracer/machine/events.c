@@ -3,6 +3,22 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/log.h"
+#include "../calls/tracing.h"
+#include "../processes/futex.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/page.h"
+#include "computing.h"
+#include "coverage.h"
+#include "inspection.h"
+#include "instructions.h"
+#include "machine.h"
+#include "processor.h"
+#include "scheduler.h"
+#include "triggers.h"
+#include "watchdog.h"
 #include <linux/audit.h>
 #include <sched.h>
 

@@ -2,6 +2,12 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../files/descriptors.h"
+#include "../processes/threads.h"
+#include "inspection.h"
+#include "machine.h"
+#include "processor.h"
+#include "scheduler.h"
 #include <sys/ioctl.h>
 
 static vt_thread describe_thread(const thread *each) {

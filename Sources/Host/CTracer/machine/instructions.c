@@ -8,6 +8,20 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "../time/page.h"
+#include "coverage.h"
+#include "instructions.h"
+#include "processor.h"
+#include "triggers.h"
 #include <cpuid.h>
 #include <elf.h>
 #include <pthread.h>

@@ -3,6 +3,16 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/memory.h"
+#include "../files/descriptors.h"
+#include "../files/paths.h"
+#include "../network/sockets.h"
+#include "../processes/threads.h"
+#include "../processes/users.h"
+#include "assertions.h"
+#include "isolation.h"
+#include "machine.h"
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/un.h>

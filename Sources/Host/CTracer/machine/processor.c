@@ -3,6 +3,8 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../processes/threads.h"
+#include "processor.h"
 #include <sched.h>
 
 /// The length of one CPU pinning cycle, measured in ptrace stops. The tracer is pinned to a CPU for all but

@@ -2,6 +2,21 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../files/poll.h"
+#include "../files/transfers.h"
+#include "../network/sockets.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "../time/go.h"
+#include "../time/page.h"
+#include "../time/timers.h"
+#include "machine.h"
+#include "processor.h"
+#include "scheduler.h"
+#include "watchdog.h"
 #include <pthread.h>
 
 /// The maximum number of scheduling turns before virtual time is forced to advance. Without this limit, threads

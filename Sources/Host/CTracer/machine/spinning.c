@@ -11,6 +11,16 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "../time/page.h"
+#include "machine.h"
+#include "scheduler.h"
 
 /// Spin loop detection may single-step only a limited number of instructions. That budget grows by this amount each
 /// time the watchdog stops a thread, up to MAX_LOOP_LENGTH.

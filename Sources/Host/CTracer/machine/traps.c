@@ -7,6 +7,7 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "processor.h"
 #include <asm/prctl.h>
 #include <pthread.h>
 #include <sys/prctl.h>

@@ -6,6 +6,17 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../files/disk.h"
+#include "../processes/threads.h"
+#include "../time/go.h"
+#include "machine.h"
+#include "scheduler.h"
+#include "triggers.h"
 
 void vt_observe(vt_machine *machine, vt_interest interest) { machine->interest = interest; }
 

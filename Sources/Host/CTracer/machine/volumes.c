@@ -4,6 +4,10 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../files/descriptors.h"
+#include "init.h"
+#include "isolation.h"
+#include "machine.h"
 #include <linux/mount.h>
 
 /// Fixed descriptor numbers in the init processes. They are reused for each mount, and programs do not inherit

@@ -3,6 +3,15 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "init.h"
+#include "isolation.h"
+#include "machine.h"
+#include "watchdog.h"
 #include <dirent.h>
 #include <pthread.h>
 #include <stdatomic.h>

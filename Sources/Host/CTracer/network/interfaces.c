@@ -2,6 +2,18 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../files/descriptors.h"
+#include "../files/status.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "../processes/users.h"
+#include "interfaces.h"
+#include "sockets.h"
 #include <linux/sockios.h>
 #include <net/if.h>
 #include <net/if_arp.h>

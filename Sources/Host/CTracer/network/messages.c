@@ -2,6 +2,18 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../files/descriptors.h"
+#include "../files/transfers.h"
+#include "../machine/machine.h"
+#include "../machine/triggers.h"
+#include "../processes/threads.h"
+#include "../time/clocks.h"
+#include "interfaces.h"
+#include "sockets.h"
 #include <netinet/if_ether.h>
 #include <netinet/in.h>
 #include <netinet/ip.h>

@@ -3,6 +3,13 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/log.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "../processes/users.h"
+#include "interfaces.h"
+#include "sockets.h"
 #include <netinet/in.h>
 #include <linux/inet_diag.h>
 #include <linux/rtnetlink.h>

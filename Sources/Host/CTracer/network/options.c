@@ -3,6 +3,18 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../files/descriptors.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "../processes/users.h"
+#include "../time/clocks.h"
+#include "interfaces.h"
+#include "sockets.h"
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -10,6 +10,13 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../processes/threads.h"
+#include "sockets.h"
 #include <sys/epoll.h>
 #include <sys/un.h>
 

@@ -3,6 +3,22 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../files/names.h"
+#include "../files/poll.h"
+#include "../machine/isolation.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../processes/threads.h"
+#include "../time/page.h"
+#include "interfaces.h"
+#include "sockets.h"
 #include <linux/if_packet.h>
 #include <linux/netlink.h>
 #include <netinet/in.h>
@@ -70,7 +86,9 @@ int64_t read_address(
   return 0;
 }
 
-int64_t write_name(const thread *self, const void *name, socklen_t size, pointer to, pointer size_at) {
+/// Copies a socket address to the program. The `socklen_t` at `size_at` holds the buffer size and receives the
+/// address size.
+static int64_t write_name(const thread *self, const void *name, socklen_t size, pointer to, pointer size_at) {
   int capacity;
   if (!read_memory(self, size_at, &capacity, sizeof capacity)) return -EFAULT;
   return capacity < 0 ? -EINVAL : copy_out(self, to, name, MIN((socklen_t)capacity, size)) ?: copy_out(self, size_at, &size, sizeof size);

@@ -3,6 +3,15 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../time/clocks.h"
+#include "futex.h"
+#include "threads.h"
 #include <linux/futex.h>
 
 /// Whether `waiter` waits on the same shared memory word as `futex` in `process`, possibly mapped at a different

@@ -2,6 +2,23 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/disk.h"
+#include "../machine/coverage.h"
+#include "../machine/instructions.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../time/go.h"
+#include "../time/page.h"
+#include "../time/timers.h"
+#include "resources.h"
+#include "threads.h"
+#include "users.h"
 #include <asm/prctl.h>
 #include <elf.h>
 #include <linux/filter.h>

@@ -3,6 +3,17 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../time/clocks.h"
+#include "../time/page.h"
+#include "threads.h"
 #include <sys/file.h>
 #include <sys/msg.h>
 #include <sys/sem.h>

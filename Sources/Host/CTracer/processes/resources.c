@@ -3,6 +3,14 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/machine.h"
+#include "../time/clocks.h"
+#include "resources.h"
+#include "threads.h"
 #include <sys/mman.h>
 #include <sys/sysinfo.h>
 #include <sys/times.h>

@@ -3,6 +3,18 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../machine/init.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../time/clocks.h"
+#include "signals.h"
+#include "threads.h"
 
 // MARK: Sending
 
@@ -102,7 +114,7 @@ static uint64_t pending_in(const char *status) {
   return (find_field(status, "SigPnd:", 16) | find_field(status, "ShdPnd:", 16)) & ~SIGNAL_BIT(SIGSTOP);
 }
 
-uint64_t pending_signals(const thread *self) {
+static uint64_t pending_signals(const thread *self) {
   char status[4096];
   read_proc_file(self->tid, "status", status, sizeof status);
   return pending_in(status);

@@ -2,6 +2,20 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/tracing.h"
+#include "../files/disk.h"
+#include "../files/poll.h"
+#include "../machine/init.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../time/clocks.h"
+#include "../time/go.h"
+#include "../time/timers.h"
+#include "futex.h"
+#include "resources.h"
+#include "signals.h"
+#include "threads.h"
 
 process *add_process(vt_machine *machine, vt_program *program, pid_t pid, const process *creator) {
   process *new = allocate(sizeof *new);

@@ -4,6 +4,13 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "threads.h"
+#include "users.h"
 #include <linux/capability.h>
 #include <sys/prctl.h>
 

@@ -5,6 +5,16 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../processes/threads.h"
+#include "clocks.h"
+#include "go.h"
+#include "page.h"
 #include <sys/timex.h>
 
 /// The limit used to clamp times so that sums do not overflow, about 130 years.

@@ -7,6 +7,11 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/dispatch.h"
+#include "../machine/scheduler.h"
+#include "../processes/threads.h"
+#include "clocks.h"
+#include "go.h"
 #include <linux/futex.h>
 
 /// The duration of the first sleep of Go's monitor thread (`sysmon`) after each event, in nanoseconds.

@@ -6,6 +6,12 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../machine/machine.h"
+#include "../processes/threads.h"
+#include "clocks.h"
+#include "page.h"
 #include <dlfcn.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>

@@ -2,6 +2,21 @@
 
 #include "../tracer.h"
 #if IS_SUPPORTED
+#include "../buffer.h"
+#include "../calls/handlers.h"
+#include "../calls/log.h"
+#include "../calls/memory.h"
+#include "../calls/tracing.h"
+#include "../files/descriptors.h"
+#include "../files/poll.h"
+#include "../files/transfers.h"
+#include "../machine/machine.h"
+#include "../machine/scheduler.h"
+#include "../processes/signals.h"
+#include "../processes/threads.h"
+#include "clocks.h"
+#include "page.h"
+#include "timers.h"
 #include <sys/time.h>
 #include <sys/timerfd.h>
 
