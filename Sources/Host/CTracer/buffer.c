@@ -26,6 +26,7 @@ void append(buffer *buffer, const void *bytes, size_t count) {
 }
 
 void remove_bytes(buffer *buffer, size_t offset, size_t count) {
+  ASSERT(offset + count <= buffer->count);
   buffer->count -= count;
   if (count) memmove(buffer->bytes + offset, buffer->bytes + offset + count, buffer->count - offset);
 }

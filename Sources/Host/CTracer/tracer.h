@@ -34,6 +34,14 @@
 #define MILLISECOND 1000000LL
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
+/// Exits through `vt_fail` if an invariant of the tracer does not hold. A program must not be able to violate it.
+#define ASSERT(condition)                      \
+  do {                                         \
+    if (condition) break;                      \
+    errno = ENOTRECOVERABLE;                   \
+    vt_fail("the assertion `" #condition "`"); \
+  } while (false)
+
 /// An address in the memory of a program.
 typedef uint64_t pointer;
 

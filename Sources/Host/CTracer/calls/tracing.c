@@ -93,6 +93,7 @@ int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
 int64_t perform(thread *self) { return perform_call(self, self->call.number, self->call.arguments); }
 
 int64_t perform_with(thread *self, int argument_index, uint64_t argument) {
+  ASSERT((size_t)argument_index < COUNT(self->call.arguments));
   uint64_t arguments[6];
   memcpy(arguments, self->call.arguments, sizeof arguments);
   arguments[argument_index] = argument;

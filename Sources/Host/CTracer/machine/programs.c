@@ -135,7 +135,8 @@ void vt_end(vt_machine *machine, vt_program *program) {
   end_program(machine, program, VT_KILLED, SIGKILL);
   close_sockets(machine);
   vt_program **link = &machine->programs;
-  while (*link != program) link = &(*link)->next;
+  while (*link && *link != program) link = &(*link)->next;
+  ASSERT(*link == program);
   *link = program->next;
   for (int stream = 0; stream < 3; stream++) {
     free(program->streams[stream].pending.bytes);

@@ -147,6 +147,7 @@ static const struct {
 bool is_in_clock_page(pointer address) { return address >= PAGE && address < PAGE + PAGE_LENGTH; }
 
 pointer stage_argument(const thread *self, const void *bytes, size_t count) {
+  ASSERT(count <= ARGUMENT_AREA_SIZE);
   write_memory(self, ARGUMENT_AREA, bytes, count);
   return ARGUMENT_AREA;
 }
