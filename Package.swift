@@ -178,6 +178,7 @@ let host: [Target] = [
   .target(name: module("CClients"), path: "Sources/Host/CClients"),
   target("Host/Processes", "Primitives Language Node System Sockets Storage Engine Scenarios CTracer"),
   target("Host/Machine", "Compression Processes Healing Groups CClients", exclude: ["Clients"]),
+  target("Host/Compose", "Primitives Language System Workloads ScenarioLanguage"),
 ]
 
 let programs: [Target] = [
@@ -238,7 +239,7 @@ let library: [Target] = [
 let tools: [Target] = [
   target(
     "Tools/IncludedPrograms",
-    "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram Machine"
+    "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram Machine Compose"
   ),
   executable("Main", "Command IncludedPrograms"),
   executable("Starter", "CommandCore RaftKVProgram"),
@@ -341,7 +342,8 @@ func optimizeOnlyStarter(in targets: [Target]) {
 }
 
 let layers = [
-  base, protocols, simulation, checking, host, programs, reporting, campaigns, liveClusters, library, tools, allTests,
+  base, protocols, simulation, checking, host, programs, reporting, campaigns, liveClusters, library, tools,
+  allTests,
 ]
 let allTargets = withIndirectDependencies(layers.flatMap { $0 })
 if Context.environment["FAULTLINE_OPTIMIZE"] == "starter" { optimizeOnlyStarter(in: allTargets) }

@@ -5,7 +5,7 @@ import FaultlinePrimitives
 import FaultlineScenarios
 
 /// The parameters of an expectation.
-struct ExpectationParameters {
+package struct ExpectationParameters {
   var within = Nanoseconds.zero
   var operations = Scenario.Operations.all
   var kinds: [String] = []
@@ -118,7 +118,7 @@ struct ExpectationParameters {
     ]
 
   /// Formats an expectation in scenario syntax.
-  static func text(_ expectation: Scenario.Expectation) -> String {
+  package static func text(_ expectation: Scenario.Expectation) -> String {
     func text(_ name: String, _ terms: ExpectationParameters) -> String {
       "{\(name): \(CanonicalYAML.map(maps.first { $0.name == name }!.keys.write(terms)))}"
     }

@@ -3,7 +3,7 @@ import FaultlineLanguage
 import FaultlineScenarios
 
 /// The scenario keywords that are not declared as a `Key`, such as fault and expectation names.
-enum Grammar {
+package enum Grammar {
   static let node = ["name", "disk"] + Scenario.variedPrograms.map { $0.section }
 
   /// The keys that name a fault action, such as `crash`.
@@ -26,7 +26,7 @@ enum Grammar {
     roleWords.filter { word in !program.about.roles.contains { $0.word == word } }
   }
   /// The host selector keywords, which are not allowed as node names.
-  static let selectorWords = roleWords + Selector.words.map(\.key)
+  package static let selectorWords = roleWords + Selector.words.map(\.key)
   /// The names that cannot be used for roles: the selector keywords, the prefix `c` of client names, and the
   /// placeholder names `nodes` and `peers`.
   static let reservedRoles = selectorWords + ["c", "nodes", "peers"]

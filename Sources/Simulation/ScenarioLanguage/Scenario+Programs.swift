@@ -9,6 +9,7 @@ package struct Catalog: Sendable {
   fileprivate var programs: [any ProgramSettings.Type] = []
   /// The settings type of the `identity` section; nil if the section is unavailable.
   fileprivate var companion: (any CompanionSettings.Type)?
+  private var compose: (any ComposeImporting.Type)?
 
   /// The program catalog while programs can still be registered. It becomes nil when the catalog is first used,
   /// which closes registration.
@@ -33,6 +34,20 @@ package struct Catalog: Sendable {
   ///
   /// - Precondition: no scenario has been parsed yet.
   package static func add(companion: any CompanionSettings.Type) { change { $0.companion = companion } }
+
+  /// Registers the support for Compose files.
+  ///
+  /// - Precondition: no scenario has been parsed yet.
+  package static func add(compose: any ComposeImporting.Type) { change { $0.compose = compose } }
+
+  /// Returns the support for Compose files, which the value at `location` needs.
+  static func compose(neededAt location: FileLocation) throws(ScenarioError) -> any ComposeImporting.Type {
+    guard let compose = complete.compose else {
+      throw ScenarioError(
+        at: location, "this executable cannot read Compose files; call `IncludedPrograms.add()` first")
+    }
+    return compose
+  }
 
   private static func change<Result: Sendable>(_ body: (inout Catalog) -> Result) -> Result {
     growing.withLock { growing in

@@ -9,7 +9,7 @@ import FaultlineWorkloads
 extension ScenarioReader {
   /// Returns the default expectations for a scenario that runs real programs and has no `expect` section: safety,
   /// and the strongest consistency model that the workload can check.
-  static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
+  package static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
     let name =
       workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
     return [.safety] + ExpectationParameters.words.filter { $0.name == name }.map(\.expectation)

@@ -54,7 +54,12 @@ package enum ScenarioReader {
     if TrustBoundary.current.trusts(tree.location) { TrustBoundary.current.trust(source: Tree.settingSource) }
     if !tree.isCompose { try tree.extend() }
     try tree.applyGrants(settings)
-    for setting in try tree.importCompose(settings) { try tree.set(setting.key, to: setting.value) }
+    var remaining = settings
+    if tree.isCompose || tree.whole.inner("compose") != nil {
+      let compose = try Catalog.compose(neededAt: tree.location)
+      remaining = try compose.translate(&tree, settings: settings)
+    }
+    for setting in remaining { try tree.set(setting.key, to: setting.value) }
     var known = FaultCache()
     return try scenario(tree, &known, onPoint, guest)
   }
@@ -142,7 +147,10 @@ package enum ScenarioReader {
       throw try fields.required("cluster").error(
         "found the program '\(program.name)'; expected 'server' with a Compose file, `privileges` or `variables`")
     }
-    if let variables { settings.secrets = try Secrets(reading: variables) }
+    if let variables {
+      let compose = try Catalog.compose(neededAt: variables.keyLocation)
+      settings.secrets = try compose.secrets(from: Secrets.keys.read(variables), at: variables)
+    }
     settings.privileges = TrustBoundary.current.privileges
     program.settings = settings
   }

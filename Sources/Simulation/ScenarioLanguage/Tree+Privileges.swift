@@ -17,7 +17,7 @@ extension Tree {
   /// references it.
   ///
   /// - Parameter isNamedByUser: whether the file's path comes from the command line or from a trusted file.
-  mutating func admit(isNamedByUser: Bool) throws(ScenarioError) {
+  package mutating func admit(isNamedByUser: Bool) throws(ScenarioError) {
     let boundary = TrustBoundary.current
     if isCompose {
       boundary.restrict()

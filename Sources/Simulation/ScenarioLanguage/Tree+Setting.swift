@@ -8,7 +8,7 @@ extension Tree {
   /// later, as for the keys of the file.
   ///
   /// - Throws: if the value is not YAML, or if the path leads through a value that is neither a map nor a list.
-  mutating func set(_ path: String, to value: String) throws(ScenarioError) {
+  package mutating func set(_ path: String, to value: String) throws(ScenarioError) {
     let file = Self.settingSource
     let width = path.unicodeScalars.count + 1
     let text = try SourceText.checked(bytes: value.utf8, file: file)
@@ -25,7 +25,7 @@ extension Tree {
   /// - Parameters:
   ///   - paths: one key path, or several joined by `+`, in which case `tree` must be a list of their values.
   ///   - start: the source location of the paths, for error messages.
-  mutating func set(_ paths: String, at start: FileLocation, to tree: Tree) throws(ScenarioError) {
+  package mutating func set(_ paths: String, at start: FileLocation, to tree: Tree) throws(ScenarioError) {
     let parts = paths.split(separator: "+").map(String.init)
     guard parts.count > 1 else { return try set(path: paths, at: start, to: tree) }
     guard case .list(let values) = tree.content, values.count == parts.count else {

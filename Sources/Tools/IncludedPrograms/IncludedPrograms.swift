@@ -1,3 +1,4 @@
+import FaultlineCompose
 import FaultlineControlLoop
 import FaultlineGossipProgram
 import FaultlineIdentityProgram
@@ -10,13 +11,14 @@ import FaultlineScenarioLanguage
 
 /// Registers the programs that ship with Faultline. This is the only place that lists them.
 public enum IncludedPrograms {
-  /// Makes the included programs and the `identity` section available to scenarios, with `raft-kv` as the default
-  /// program. Must be called once, before any scenario is read or any `Cluster` runs.
+  /// Makes the included programs, Compose files and the `identity` section available to scenarios, with `raft-kv` as
+  /// the default program. Must be called once, before any scenario is read or any `Cluster` runs.
   ///
   /// - Parameter policies: custom healing policies that `cluster.mesh.healing.policy` can select.
   public static func add(policies: [any HealingPolicy] = []) {
     for policy in policies { PolicyCatalog.add(policy) }
     Catalog.add(companion: IdentitySettings.self)
+    Catalog.add(compose: ComposeImporter.self)
     let areNew = [
       Catalog.add(RaftSettings.self), Catalog.add(GossipSettings.self), Catalog.add(ReplicaSettings.self),
       Catalog.add(MeshSettings.self), Catalog.add(MaelstromSettings.self), Catalog.add(ServerSettings.self),

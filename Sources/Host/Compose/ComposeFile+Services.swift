@@ -1,5 +1,6 @@
 import FaultlineLanguage
 import FaultlinePrimitives
+import FaultlineScenarioLanguage
 import FaultlineSystem
 
 extension ComposeFile {
@@ -230,7 +231,6 @@ extension ComposeFile {
 /// Accessors for Compose values, most of which have several syntactic forms.
 extension Field {
   fileprivate func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNull ? nil : $0 } }
-  var elements: [Field] { (try? list("")) ?? [self] }
   fileprivate var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
 
   func texts() throws(ScenarioError) -> [String] { try elements.map(Format<String>.text.read) }

@@ -1,4 +1,5 @@
 import FaultlineLanguage
+import FaultlineScenarioLanguage
 import FaultlineSystem
 import FaultlineWorkloads
 

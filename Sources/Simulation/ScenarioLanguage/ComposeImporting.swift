@@ -1,0 +1,24 @@
+import FaultlineLanguage
+import FaultlineSystem
+
+/// Support for Compose files, which an executable registers in the `Catalog` along with the `server` program.
+package protocol ComposeImporting: Sendable {
+  typealias Settings = [(key: String, value: String)]
+
+  /// Converts a Compose file, or a scenario that references one, into a plain scenario. Returns the overrides in
+  /// `settings` that the caller still needs to apply.
+  static func translate(_ tree: inout Tree, settings: Settings) throws(ScenarioError) -> Settings
+
+  /// Returns the current values of the Compose variables that a scenario's `variables` section lists.
+  static func secrets(from sources: Secrets.Sources, at field: Field) throws(ScenarioError) -> Secrets
+}
+
+extension Tree {
+  /// Whether the tree is a Compose file, judging by its content or its file name. The name is checked too, because
+  /// a file that users take for a Compose file must never get the broader privileges of a scenario.
+  package var isCompose: Bool {
+    let name = location.file.pathParts.last ?? ""
+    return name.hasPrefix("compose.") || name.hasPrefix("docker-compose")
+      || whole.inner("services") != nil && whole.inner("faultline") == nil
+  }
+}
