@@ -275,6 +275,7 @@ let allTests: [Target] = [
   tests("Simulation/Kernel", "Kernel", simulates: true),
   tests("Simulation/Engine", "Engine", simulates: true),
   tests("Host/Processes", "Processes", exclude: ["Programs"]),
+  tests("Host/Machine", "Machine"),
   tests("Programs/Programs", "TestSupport"),
   tests("Programs/Checkers", "TestSupport", simulates: true),
   tests("Simulation/Scenarios", "TestSupport"),

@@ -33,7 +33,8 @@ extension HostRole {
     let peers = host.network.stack.connections.map { "\($0.local.port) ↔ \(host.cluster.name(of: $0.remote))" }
     return (status.has(0) ? [("role", .word("leader"))] : [])
       + [
-        ("connections", .text(peers.joined(separator: ", "))), ("last output", .text(host.recentOutput.last ?? "")),
+        ("connections", .text(peers.joined(separator: ", "))),
+        ("last output", .text(host.output.recent.last ?? "")),
       ]
   }
 

@@ -51,7 +51,7 @@ package struct MachineChecker: ProgramChecker {
       report.violate(violation.invariant, on: violation.process, at: now, violation.detail)
     }
     ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
-    if host.capturesPackets { capture(effects, at: now) }
+    if host.configuration.telemetry.capturesPackets { capture(effects, at: now) }
     for var point in exchange(&host.observer.crashPoints, with: []) {
       point.at = .zero + (now - (readyAt ?? now))
       report.crashPoints.append(point)
@@ -60,20 +60,20 @@ package struct MachineChecker: ProgramChecker {
       ProcessObservation($0, on: process, at: now)
     }
     if let probes = host.observer.probes { report.files = probes.files }
-    if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
-    report.startedFiles.formUnion(host.startedFiles)
-    for (process, sentence) in host.approximations {
+    if host.role is ServerNode { settingUp[process] = host.diskCondition.hasEverBeenSetUp ? nil : host.name }
+    report.startedFiles.formUnion(host.lastStep.startedFiles)
+    for (process, sentence) in host.lastStep.approximations {
       report.note(approximation: sentence, by: process, on: host.name)
       if sentence.hasPrefix(VirtualMachine.syncOutsideDiskPrefix) { hostsWithOffDiskData.append((host, sentence)) }
     }
     if report.nondeterminismReason == nil, let nondeterminism = host.nondeterminism {
       report.nondeterminismReason = "\(host.name) \(nondeterminism)"
     }
-    if report.remark == nil, host.failure == nil, host.recentOutput.hasRejectedCertificate {
+    if report.remark == nil, host.lastStep.failure == nil, host.output.recent.hasRejectedCertificate {
       report.remark =
         "\(host.name) logged that a certificate is not yet valid; set the run's date with `clocks.start`"
     }
-    if let failure = host.failure { record(failure, of: process, at: now) }
+    if let failure = host.lastStep.failure { record(failure, of: process, at: now) }
     checkExits(at: now, isAtEnd: false)
     if let failure = host.lifecycle.failure { report.giveUp(failure) }
     maelstrom?.observe(input, effects, host, at: now, &report)
@@ -100,8 +100,7 @@ package struct MachineChecker: ProgramChecker {
   private mutating func observeServer(_ input: Input<Watched>, on host: MachineHost, at now: Instant) {
     let hasStarted = if case .started = input { true } else { host.stepObservations.hasStartedServer }
     if hasStarted {
-      host.startedAt = now
-      host.hasRestarted = readyAt.map { now > $0 } ?? false
+      host.history.recordServerStart(at: now, clusterReadyAt: readyAt)
       host.ledger.witness?.observeServerStart(at: now)
       report.lastServerStart = now
     }
@@ -154,12 +153,14 @@ package struct MachineChecker: ProgramChecker {
       report.inconclusiveReasons.append(host.secrets.sanitized(reason))
     }
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
-    if let host { report.unreachedTriggers = host.triggers.inconclusiveReasons { host.cluster.names[$0.index] } }
+    if let host {
+      report.unreachedTriggers = host.configuration.triggers.inconclusiveReasons { host.cluster.names[$0.index] }
+    }
     report.inconclusiveReasons +=
       (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons
       + (host?.lifecycle.inconclusiveReasons ?? [])
     report.inconclusiveReasons += host?.lifecycle.volumes.inconclusiveReasons ?? []
-    if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.hasLostPower) {
+    if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.history.hasLostPower) {
       report.inconclusiveReasons.append(
         "\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
     }

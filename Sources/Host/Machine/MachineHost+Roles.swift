@@ -3,15 +3,9 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineStorage
 
 /// The host API used by roles and tasks.
 extension MachineHost {
-  /// The maximum number of output lines per virtual second.
-  private static let maxLinesPerSecond = 200_000
-  /// The period after a disk error during which a program is allowed to exit.
-  private static let diskErrorGracePeriod = Nanoseconds.seconds(10)
-
   /// Expands the placeholders in a string.
   func expand(_ text: String, _ extraValues: [String: String] = [:]) -> String {
     expandLists(text).replacingPlaceholders { extraValues[$0] ?? placeholders[$0] }
@@ -25,8 +19,7 @@ extension MachineHost {
   func wipe() {
     note("the disk is wiped")
     disk?.wipe()
-    isSetUp = false
-    isDamaged = false
+    diskCondition.recordWipe()
   }
 
   /// Compiles a regular expression, replacing each placeholder with a pattern that matches its value.
@@ -36,7 +29,7 @@ extension MachineHost {
   }
 
   /// Schedules the host's processes to run in the current step.
-  func wake() { runAt = clock }
+  func wake() { schedule.run(at: clock) }
 
   /// Starts a process and schedules it to run in the current simulation step.
   ///
@@ -52,28 +45,18 @@ extension MachineHost {
       image?.program(command.arguments[0], searching: path, in: virtual?.root) ?? command.arguments[0]
     if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
     if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
-    var digest = Digest()
-    digest.fold(seed, number)
-    runAt = clock
-    return try machine.start(command, seed: digest.words.low, hasInput: hasInput, mergesOutput: mergesOutput)
+    wake()
+    return try machine.start(
+      command, seed: seeds.seed(ofProcess: number), hasInput: hasInput, mergesOutput: mergesOutput)
   }
 
   /// Writes a line to the standard input of a process and schedules it to run in the current step.
   func write(_ line: [UInt8], to process: any HostedProcess) {
     process.write(line)
-    runAt = clock
+    wake()
   }
 
   func send(_ line: LineMessage, to receiver: Endpoint) { effects.send(.line(line), to: receiver) }
-
-  /// Records the invocation of an operation chosen by the client, and returns its request ID.
-  func begin(_ operation: Operation) -> RequestID {
-    let clients = cluster.names.count - cluster.nodes
-    let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
-    operations += 1
-    effects.append(.begin(request, Boxed(operation)))
-    return request
-  }
 
   /// Passes a workload operation to the client.
   func send(_ operation: Operation, _ request: RequestID) throws {
@@ -85,12 +68,6 @@ extension MachineHost {
   func send(_ probe: Probe) throws {
     effects.append(.begin(probe.request, Boxed(probe.operation)))
     try role?.begin(probe.operation, probe.request, probe, on: self)
-  }
-
-  /// A predicate that takes the description of an unsynced change and returns whether a power loss may discard that
-  /// change. Nil if all unsynced changes may be discarded.
-  var mayLose: ((String) -> Bool)? {
-    allowedLosses.map { [name] allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
   }
 
   /// Handles a line written through the assertion library or to the assertion file.
@@ -110,14 +87,14 @@ extension MachineHost {
     takeGuidance(in: line)
     guard let assertion = ProgramAssertion(line) else { return false }
     stepObservations.assertions.append(assertion)
-    if recordsObservations, case .awaited(let property, holds: true) = assertion {
+    if configuration.recordsObservations, case .awaited(let property, holds: true) = assertion {
       observer.observations.append(.progress(secrets.sanitized(property), score: 0))
     }
     return true
   }
 
   func takeGuidance(in line: String) {
-    guard recordsObservations, let (name, score) = ProgramAssertion.guidance(in: line) else { return }
+    guard configuration.recordsObservations, let (name, score) = ProgramAssertion.guidance(in: line) else { return }
     observer.observations.append(.progress(secrets.sanitized(name), score: score))
   }
 
@@ -127,21 +104,12 @@ extension MachineHost {
   func log(_ line: String, isHighlighted: Bool = false) throws {
     let line = secrets.sanitized(line)
     effects.append(.output(line, isHighlighted: isHighlighted))
-    recentOutput.append(line, at: clock)
-    let second = clock.nanoseconds / 1_000_000_000
-    if second != outputRate.second { outputRate = (second, 0) }
-    outputRate.lines += 1 + line.utf8.count / 500
-    guard outputRate.lines > Self.maxLinesPerSecond else { return }
-    throw ProcessFailure(
-      limit: "the amount of output",
-      "wrote more than \(Self.maxLinesPerSecond) lines, or 100 MB, in one virtual second")
+    try output.append(line, at: clock)
   }
 
   // MARK: Process exit
 
-  /// Whether a disk operation failed recently or files are damaged. While this is true, an exit or abort of the
-  /// program is acceptable, but any other crash is still a failure.
-  var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.diskErrorGracePeriod } ?? false }
+  var hasDiskError: Bool { diskCondition.excusesExit(at: clock) }
 
   /// Throws if one of the program's processes crashed or reported a crash in `lines`, unless the crash is allowed.
   ///
@@ -151,7 +119,7 @@ extension MachineHost {
     for crash in crashes {
       let isAllowed = crash.isAllowed(by: allowed) || crash.isAbort && hasDiskError
       let refused = dispensableCalls.suspect(in: process)
-      let failure = isAllowed ? nil : recentOutput.failure(after: crash, and: refused, at: clock)
+      let failure = isAllowed ? nil : output.recent.failure(after: crash, and: refused, at: clock)
       try log("(\(crash.description))", isHighlighted: true)
       if let failure { throw failure }
     }
@@ -178,7 +146,7 @@ extension MachineHost {
   func failure(after end: ProcessEnd, of process: any HostedProcess, subject: String = "") -> ProcessFailure {
     var remarks = end == .exited(0) ? ["A server must stay in the foreground"] : []
     if let refusal = network.failedAttempt { remarks.append("It had tried to \(refusal)") }
-    return recentOutput.failure(
+    return output.recent.failure(
       after: end, and: dispensableCalls.suspect(in: process), subject: subject, remarks: remarks,
       isIsolated: image != nil && image?.container == nil, at: clock)
   }

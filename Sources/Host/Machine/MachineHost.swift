@@ -23,124 +23,117 @@ final class MachineHost: @unchecked Sendable {
     case simulated
   }
 
+  /// What the machine reported in one step, for the checker.
+  struct StepResult {
+    var failure: ProcessFailure?
+    var startedFiles: [String] = []
+    var approximations: [(process: String, sentence: String)] = []
+  }
+
   private static let timer = TimerID(0)
 
   let index: Int
-  let cluster: MachineCluster
   let network: MachineNetwork
   let kind: Kind
   private(set) var image: MachineImage?
-  let limits: MachineLimits
-  // The following properties must be set before the first start.
-  var secrets = Secrets()
-  var logsCalls = false
-  var capturesPackets = false
-  var recordsObservations = false
-  var observer = MachineObserver()
-  var triggers = WatchedTriggers()
-  var lifecycle = ClusterLifecycle()
-  var ledger = ServiceLedger()
-  /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
-  var allowedLosses: Set<String>?
-  var crashDump = CrashDump()
-  /// The initial file system model for the disk, or nil if no fault requires file system modeling.
-  var fileSystem: FileSystem?
-
+  let observer: MachineObserver
+  let configuration: HostConfiguration
+  let lifecycle: ClusterLifecycle
   let placeholders: [String: String]
+
   /// The machine that runs the processes, or nil before the first start. It is created lazily, so that it is
   /// created on the simulation thread.
   private(set) var machine: (any HostedMachine)?
   private(set) var virtual: VirtualMachine?
-  var disk: HostedDisk? { observer.disk }
   /// The role of the current incarnation, or nil while the host is down.
   private(set) var role: (any HostRole)?
   /// The background tasks of the current incarnation.
-  var tasks: [any HostTask] = []
+  private var tasks: [any HostTask] = []
   /// The program settings of the host's most recent role. Background tasks run their commands with these settings.
   private(set) var program = ServerSettings.Program()
   /// Whether the host starts only to run a user's inspection command, without running its usual server or client.
-  var isInspectionOnly = false
-  /// The time of the host's first start, on its own clock.
-  private(set) var firstStart: Instant?
-  private(set) var hasPower = true
+  private var isInspectionOnly = false
   private(set) var faults = HostState()
-  /// Keeps the server stopped until a manager starts it.
-  var orderedStop: ServerStop?
-  /// The delay of the server's next start.
-  var startDelay: Nanoseconds?
+  /// The recovery probe that this host's client sends in its next step, if any.
+  private var probe: Probe?
+  /// The number of operations that this host's client has chosen itself.
+  private var operations: UInt64 = 0
   /// The most recent error from a task's command.
   var lastError: String?
-  /// The number of commands that tasks have started.
-  var jobs: UInt64 = 0
-  /// The file corruption faults to apply at the host's next start.
-  var damages: [(damage: Damage, seed: UInt64, fault: Int)] = []
-  var isDamaged = false
-  /// Whether the disk contains the scenario's files and the result of the setup command.
-  var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
-  private(set) var hasEverBeenSetUp = false
-  /// Whether the host's command has ever listened on a port or passed a health check.
-  var hasServed = false
-  /// Whether the host's command completed its work.
-  var hasFinished = false
-  /// Whether the host's command reported that a test template can start.
-  var hasAnnouncedSetup = false
-  private(set) var hasLostPower = false
-  /// The `files` of the scenario as they were last written to the disk.
-  var writtenFiles: [String: String] = [:]
-  /// The time of the last failed write or sync in this incarnation.
-  private(set) var diskErrorAt: Instant?
-  /// The random seed of the current incarnation.
-  private(set) var seed: UInt64 = 0
-  /// The time at which the machine must run next.
-  var runAt = Instant.never
-  private var timerAt = Instant.never
-  /// The recovery probe that this host's client sends in its next step, if any.
-  var probe: Probe?
-  /// The delay before a client's processes are scheduled again.
-  var pause: Nanoseconds?
-  private var pausedUntil = Instant.zero
-  /// The time of the server's last start, on the simulation clock.
-  var startedAt = Instant.zero
-  /// Whether the server's most recent start happened after the cluster became ready, which makes it a restart.
-  var hasRestarted = false
-  /// Whether the host was accepting connections at the end of any earlier incarnation.
-  private(set) var hasListened = false
-  var recentOutput = RecentOutput()
+
+  var history = HostHistory()
+  var diskCondition = DiskCondition()
+  var schedule = HostSchedule()
+  var output = OutputLog()
+  var seeds = ProcessSeeds(incarnationSeed: 0)
+  var orders = ServerOrders()
   var dispensableCalls = DispensableCalls()
-  var outputRate = (second: Int64(0), lines: 0)
-  var operations: UInt64 = 0
+  var crashDump = CrashDump()
+
   /// The effects produced in the current step.
   var effects = Effects<MachineProgram>()
-
-  // The checker reads the following properties after each step.
-  private(set) var failure: ProcessFailure?
   var stepObservations = StepObservations()
-  private(set) var startedFiles: [String] = []
-  private(set) var approximations: [(process: String, sentence: String)] = []
+  /// The host's wall clock time in the current step.
+  private(set) var wall = Instant.zero
+  private(set) var lastStep = StepResult()
   /// The reason why the run may not be reproducible, or nil if it is deterministic.
   private(set) var nondeterminism: String?
 
-  /// Creates a host. Its sockets can reach the other hosts only if `reachesOthers` is true.
-  init(_ index: Int, of cluster: MachineCluster, _ kind: Kind, limits: MachineLimits, reachesOthers: Bool) {
-    self.limits = limits
+  init(_ index: Int, _ kind: Kind, _ configuration: HostConfiguration, _ lifecycle: ClusterLifecycle) {
+    let cluster = configuration.cluster
+    let connectsHosts = configuration.connectsHosts
+    precondition(cluster.names.indices.contains(index), "a host must belong to its cluster")
     self.index = index
-    self.cluster = cluster
     self.kind = kind
-    placeholders = reachesOthers ? cluster.placeholders(of: index) : [:]
+    self.configuration = configuration
+    self.lifecycle = lifecycle
+    placeholders = connectsHosts ? cluster.placeholders(of: index) : [:]
     network = MachineNetwork(
-      NetworkStack(ip: cluster.ip(of: index)) { reachesOthers && cluster.host(at: $0) != nil })
+      NetworkStack(ip: cluster.ip(of: index)) { connectsHosts && cluster.host(at: $0) != nil })
+    observer = configuration.makeObserver(for: index)
+    observer.awaitsCluster = !lifecycle.isReady
   }
 
+  var cluster: MachineCluster { configuration.cluster }
+  var secrets: Secrets { configuration.secrets }
+  var ledger: ServiceLedger { configuration.ledger }
   var name: String { cluster.names[index] }
   var clock: Instant { network.stack.clock }
-  /// The host's wall clock time in the current step.
-  private(set) var wall = Instant.zero
+  var disk: HostedDisk? { observer.disk }
   var service: ServerPhase { role?.service(on: self) ?? .stopped }
   private var deadline: Instant { tasks.reduce(role?.deadline ?? .never) { min($0, $1.deadline) } }
+
+  // MARK: Work
+
+  func add(_ task: any HostTask) { tasks.append(task) }
+
+  /// Removes the tasks that run the command of an operator action.
+  func removeTasks(ofAction number: UInt32) { tasks.removeAll { ($0 as? CommandTask)?.action == number } }
+
+  /// Adds a user's inspection command. If the host is down, it starts without its usual server or client.
+  func inspect(with command: any HostTask) {
+    isInspectionOnly = role == nil
+    add(command)
+  }
+
+  func sendInNextStep(_ probe: Probe) { self.probe = probe }
+
+  /// Records the invocation of an operation chosen by the client, and returns its request ID.
+  func begin(_ operation: Operation) -> RequestID {
+    precondition(index >= cluster.nodes, "only clients can perform operations")
+    let clients = cluster.names.count - cluster.nodes
+    let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
+    operations += 1
+    effects.append(.begin(request, Boxed(operation)))
+    return request
+  }
 
   // MARK: Incarnations
 
   private func makeMachine() throws {
+    let limits = configuration.limits
+    let logsCalls = configuration.telemetry.logsCalls
+    let fileSystem = configuration.fileSystem
     switch kind {
     case .isolated(let makeImage):
       let old = (image: self.image, disk: disk, machine: machine)
@@ -173,27 +166,28 @@ final class MachineHost: @unchecked Sendable {
     precondition(role == nil, "an incarnation must end before the next one starts")
     update(to: faults)
     if recovered.isNewDisk { disk?.wipe() }
-    if !hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
+    if !history.hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
       image.emptyTemporaryDirectories(in: root)
     }
-    if recovered.isNewDisk {
-      isSetUp = false
-      isDamaged = false
-    }
-    hasPower = true
-    diskErrorAt = nil
+    if recovered.isNewDisk { diskCondition.recordWipe() }
+    history.powerOn()
+    diskCondition.beginIncarnation()
+    output.beginIncarnation()
     lastError = nil
-    jobs = 0
-    recentOutput = RecentOutput()
     network.failedAttempt = nil
-    for (damage, seed, fault) in exchange(&damages, with: []) {
+    try applyPendingDamages()
+    history.recordStart(at: clock)
+  }
+
+  private func applyPendingDamages() throws {
+    for (damage, seed, fault) in diskCondition.takePendingDamages() {
       for number in 0..<UInt64(damage.records) {
         var sentence = disk?.damage(damage, seed: seed &+ number)
         for volume in disk?.shared ?? [] where sentence == nil && !lifecycle.isInUse(volume) {
           sentence = volume.disk.damage(damage, seed: seed &+ number)
         }
         guard let sentence else { break }
-        isDamaged = true
+        diskCondition.recordDamage()
         observer.notifications.append(.damaged(by: fault))
         try log("(\(sentence))", isHighlighted: true)
       }
@@ -207,7 +201,7 @@ final class MachineHost: @unchecked Sendable {
     let stopsOrStarts = faults.stop != state.stop
     faults = state
     lifecycle.setAbsence(of: index, to: state.isAbsent)
-    if state.isAbsent { hasPower = false }
+    if state.isAbsent { history.powerOff() }
     virtual?.setDisk(isFull: state.disk.isFull)
     disk?.isFull = state.disk.isFull
     observer.errors = state.callErrors
@@ -220,25 +214,24 @@ final class MachineHost: @unchecked Sendable {
   /// Applies a power loss to the disk after the processes have terminated. Returns a description of each data loss.
   func losePower(keeping survival: Survival, at time: Instant) -> [String] {
     _ = end(losesPower: true)
-    hasLostPower = true
+    history.recordPowerLoss()
     disk?.clock = time
     defer { crashDump.copy(disk, as: "disk-after-crash") }
     guard let disk else { return [] }
+    let mayLose = configuration.lossFilter(forHostNamed: name)
     return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: lifecycle.isInUse($0), mayLose: mayLose) }
       + disk.losePower(keeping: survival, mayLose: mayLose)
   }
 
   /// Kills all processes, and returns the packets that close their connections.
   func end(losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
-    if network.stack.acceptsConnections { hasListened = true }
+    history.recordEnd(wasListening: network.stack.acceptsConnections, losesPower: losesPower)
     role = nil
     for task in exchange(&tasks, with: []) { task.end(on: self) }
     disk?.endProcesses()
     crashDump.copy(disk, as: "disk-before-crash")
     crashDump.copy(disk, as: "disk-after-crash")
-    hasPower = !losesPower
-    runAt = .never
-    timerAt = .never
+    schedule.endIncarnation()
     // If the power stays on, packets that are lost now are retransmitted once the process is up again.
     if losesPower {
       network.stack.reboot()
@@ -271,7 +264,7 @@ final class MachineHost: @unchecked Sendable {
   ) {
     swap(&effects, &buffer)
     defer { swap(&effects, &buffer) }
-    failure = nil
+    lastStep.failure = nil
     network.stack.clock = context.monotonic
     wall = context.wallReading
     lifecycle.healing?.recordsTelemetry = context.telemetry
@@ -279,13 +272,13 @@ final class MachineHost: @unchecked Sendable {
     do {
       try take(input, makeRole, &context)
       // Packets that arrive at the same instant wake the processes only once, as with interrupt coalescing.
-      if case .message(.packet, _) = input, virtual?.wakeSockets() == true || runAt <= clock {
-        runAt = clock
+      if case .message(.packet, _) = input, virtual?.wakeSockets() == true || schedule.isDue(at: clock) {
+        wake()
       } else {
         try run(&context)
       }
       // An action stopped the server and now allows it to restart, possibly as another variant.
-      if service == .stopped, faults.stop == nil, orderedStop == nil {
+      if service == .stopped, faults.stop == nil, orders.stop == nil {
         role = try prepare(makeRole())
         try run(&context)
       }
@@ -293,13 +286,13 @@ final class MachineHost: @unchecked Sendable {
       setTimer()
     } catch {
       if !(error is AllowedExit) {
-        failure = error as? ProcessFailure ?? ProcessFailure(violating: "process-starts", "\(error)")
+        lastStep.failure = error as? ProcessFailure ?? ProcessFailure(violating: "process-starts", "\(error)")
       }
       effects.append(.exit("the program ended"))
     }
-    approximations = virtual?.takeApproximations() ?? []
+    lastStep.approximations = virtual?.takeApproximations() ?? []
     let paths = machine?.takeStartedFiles() ?? []
-    startedFiles = image.map { paths.compactMap($0.origin(of:)) } ?? paths
+    lastStep.startedFiles = image.map { paths.compactMap($0.origin(of:)) } ?? paths
   }
 
   private func take(_ input: Input<MachineProgram>, _ makeRole: () -> any HostRole, _ context: inout StepContext)
@@ -307,18 +300,17 @@ final class MachineHost: @unchecked Sendable {
   {
     switch input {
     case .started(let recovered):
-      seed = context.choose(.processSeed, slot: 0, below: .max)
+      seeds = ProcessSeeds(incarnationSeed: context.choose(.processSeed, slot: 0, below: .max))
       let new = try prepare(makeRole())
       try start(recovered)
-      firstStart = firstStart ?? clock
       role = new
       if image != nil { tasks.append(NameServer()) }
       if !isInspectionOnly { tasks += program.listeners(hasServer: new is ServerNode) + lifecycle.tasks(on: self) }
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)
-    case .timerFired(Self.timer): timerAt = .never
-    case .timerFired: runAt = clock
+    case .timerFired(Self.timer): schedule.recordTimerFired()
+    case .timerFired: wake()
     case .writeCompleted(let token), .writeFailed(let token): finish(token)
     case .request(let request, let operation): try send(operation, request)
     case .admin(let command): (command as? ActionCommand).map(perform)
@@ -343,30 +335,32 @@ final class MachineHost: @unchecked Sendable {
     guard let (number, error) = disk?.takeResult(of: token) else { return }
     virtual?.finish(number, error: error)
     if error != 0 {
-      diskErrorAt = clock
+      diskCondition.recordError(at: clock)
       observer.notes.append("(a sync fails)")
     }
-    runAt = clock
+    wake()
   }
 
   private func run(_ context: inout StepContext) throws {
     guard role != nil else { return }
     if let probe = exchange(&probe, with: nil) { try send(probe) }
-    if let pause = exchange(&pause, with: nil) { pausedUntil = clock + pause }
+    schedule.beginRequestedPause(at: clock)
     if deadline <= clock { try advance() }
-    guard let machine else { return runAt = .never }
-    if virtual?.wakeSockets() == true { runAt = clock }
+    guard let machine else { return schedule.run(at: .never) }
+    if virtual?.wakeSockets() == true { wake() }
     // Run the processes before sending packets, so that acknowledgments are piggybacked on responses.
     var isHalted = false
     repeat {
-      runAt = max(runAt, pausedUntil)
-      if runAt <= clock {
+      schedule.postponeUntilPauseEnds()
+      if schedule.isDue(at: clock) {
         let turn = machine.run(monotonic: clock.nanoseconds, wall: context.wallReading.nanoseconds)
-        runAt = turn.next.map(Instant.init(nanoseconds:)) ?? .never
+        schedule.run(at: turn.next.map(Instant.init(nanoseconds:)) ?? .never)
         nondeterminism = turn.nondeterminism
         // Accessing `wall` makes the simulation record the clock read.
         if turn.readsWall { _ = context.wall }
-        if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskErrorAt = clock }
+        if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace {
+          diskCondition.recordError(at: clock)
+        }
         isHalted = turn.isHalted
         for note in exchange(&observer.notes, with: []) {
           effects.append(.output(secrets.sanitized(note), isHighlighted: true))
@@ -379,8 +373,8 @@ final class MachineHost: @unchecked Sendable {
         try advance()
       }
       for (message, to) in takePackets() { effects.send(message, to: to) }
-      if virtual?.wakeSockets() == true { runAt = clock }
-    } while runAt <= clock && !isHalted
+      if virtual?.wakeSockets() == true { wake() }
+    } while schedule.isDue(at: clock) && !isHalted
   }
 
   private func advance() throws {
@@ -389,8 +383,7 @@ final class MachineHost: @unchecked Sendable {
   }
 
   private func setTimer() {
-    let next = min(runAt, network.stack.deadline, deadline)
-    guard exchange(&timerAt, with: next) != next else { return }
+    guard let next = schedule.moveTimer(noLaterThan: min(network.stack.deadline, deadline)) else { return }
     effects.append(
       next == .never ? .cancelTimer(Self.timer) : .setTimer(Self.timer, after: max(.zero, next - clock)))
   }

@@ -46,29 +46,8 @@ extension Scenario {
     func programs(_ variant: Variant?) -> [MachineProgram] {
       hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
     }
-    let triggers = WatchedTriggers(planned: faults.compactMap(\.trigger))
-    let listsPoints = telemetry.crashStates != nil
-    let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
-    let needsModel = listsPoints || changesFiles || faults.contains { $0.trigger?.needsUnsynced == true }
-    let probes = telemetry.knownBehaviors.map(FunctionProbes.init)
-    let ledger = ServiceLedger(workload?.operations.base)
     if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true {
-      ledger.witness = LossWitness()
-    }
-    for host in hosts {
-      host.ledger = ledger
-      host.allowedLosses = allowedLosses
-      host.logsCalls = telemetry.logsCalls
-      host.triggers = triggers
-      host.observer = MachineObserver(of: NodeID(UInt32(host.index)), triggers)
-      host.observer.awaitsCluster = !host.lifecycle.isReady
-      host.capturesPackets = telemetry.capturesPackets
-      host.recordsObservations = probes != nil
-      if host.index < cluster.nodes.count {
-        host.observer.crashStates = telemetry.crashStates
-        host.observer.probes = probes
-      }
-      if needsModel { host.fileSystem = FileSystem(fileSystem, identifiesStates: listsPoints) }
+      hosts[0].ledger.witness = LossWitness()
     }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
@@ -133,12 +112,14 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     self.phases = phases
   }
 
+  private var triggers: WatchedTriggers { hosts[0].configuration.triggers }
+
   func end(process: Int, losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
     hosts[process].end(losesPower: losesPower)
   }
 
   func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {
-    guard hosts[process].hasPower, case .packet(let message) = message else { return nil }
+    guard hosts[process].history.hasPower, case .packet(let message) = message else { return nil }
     return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
   }
 
@@ -164,11 +145,11 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
   }
 
   func damage(_ process: Int, _ damage: Damage, seed: UInt64, by fault: Int) {
-    hosts[process].damages.append((damage, seed, fault))
+    hosts[process].diskCondition.schedule((damage, seed, fault))
   }
 
-  func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { hosts[0].triggers.watch(trigger, for: occurrence) }
-  func unwatch(_ occurrence: UInt32) { hosts[0].triggers.unwatch(occurrence) }
+  func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { triggers.watch(trigger, for: occurrence) }
+  func unwatch(_ occurrence: UInt32) { triggers.unwatch(occurrence) }
   func holdThread(of process: Int) -> Bool { hosts[process].holdThread() }
 }
 

@@ -89,7 +89,7 @@ final class HealingTask: HostTask {
     view.canWipeNodes = true
     healer.cycle(view, decides: true, at: host.clock) { bound in
       draws += 1
-      return avalanche(host.seed &+ draws) % bound
+      return avalanche(host.seeds.incarnationSeed &+ draws) % bound
     }
     host.stepObservations.policyFailure = healer.policyFailure
   }

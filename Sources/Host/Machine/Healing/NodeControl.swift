@@ -67,7 +67,7 @@ final class NodeOrder: HostTask {
       guard host.role is ServerNode else { return .failed("\(host.name) has no server") }
       if isNew {
         deadline = .never
-        host.orderedStop = ServerStop(signal: step.signal.number, within: step.time)
+        host.orders.orderStop(ServerStop(signal: step.signal.number, within: step.time))
         host.wake()
       }
       return host.service == .stopped ? .done : nil
@@ -93,7 +93,7 @@ final class NodeControl {
     for order in orders where !order.isCanceled && (!order.isDelivered || order.outcomeOnTarget != nil) {
       let target = hosts[order.target]
       // A node that was retired is lost, unlike a spare that has never been started.
-      let exists = !target.faults.isAbsent || target.firstStart == nil
+      let exists = !target.faults.isAbsent || target.history.firstStart == nil
       if order.sender != order.target, !exists || !simulation.canReach(order.target, from: order.sender) {
         order.outcome = .failed("\(target.name) is unreachable")
       } else {
@@ -110,17 +110,16 @@ final class NodeControl {
     order.isDelivered = true
     guard let step = order.step else { return .done }
     if step.kind == .start {
-      guard target.faults.isAbsent || target.orderedStop != nil else { return .done }
-      target.orderedStop = nil
+      guard target.faults.isAbsent || target.orders.stop != nil else { return .done }
       // `${peers}` must reflect a membership change that the manager has just made.
-      target.startDelay = target.lifecycle.membership.map { $0.settings.interval * 3 / 2 }
+      target.orders.orderStart(after: target.lifecycle.membership.map { $0.settings.interval * 3 / 2 })
       simulation.startServer(of: order.target, variant: step.variantName.flatMap(variantNames.firstIndex))
       return .done
     }
     guard !target.faults.isAbsent else {
       return [.stop, .wipe].contains(step.kind) ? .done : .failed("\(target.name) is absent")
     }
-    target.tasks.append(order)
+    target.add(order)
     // If the server has exited by itself, this also ends its restart delay.
     simulation.wake(order.target)
     return nil

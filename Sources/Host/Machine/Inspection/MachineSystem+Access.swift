@@ -7,8 +7,7 @@ extension MachineSystem: MachineAccess {
     let host = hosts[process]
     guard case .isolated = host.kind else { return nil }
     let command = UserCommand(arguments)
-    host.isInspectionOnly = host.role == nil
-    host.tasks.append(command)
+    host.inspect(with: command)
     return command
   }
 

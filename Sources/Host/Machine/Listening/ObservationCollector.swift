@@ -44,14 +44,14 @@ struct ObservationCollector {
     if firstParseError == nil, let first = parseErrors.first {
       firstParseError = "at \(HumanFormat.moment(now.nanoseconds)), \(host.name) \(host.secrets.sanitized(first))"
     }
-    if let health = host.program.health, host.index < host.cluster.nodes, host.hasServed {
+    if let health = host.program.health, host.index < host.cluster.nodes, host.history.hasServed {
       let position = report.health.firstIndex { $0.process == host.index } ?? report.health.count
       if position == report.health.count {
         report.health.append(HealthRecord(process: host.index, delay: health.interval + health.timeout))
       }
       report.health[position].results += stepObservations.health.map { (now, $0) }
     }
-    let uptime = now - host.startedAt
+    let uptime = now - host.history.serverStartedAt
     if let (reason, detail) = stepObservations.exit {
       report.exits.append(ProcessExit(process: host.index, at: now, uptime: uptime, reason: reason, detail: detail))
     }

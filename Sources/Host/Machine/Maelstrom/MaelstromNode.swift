@@ -36,7 +36,7 @@ final class MaelstromNode: HostRole {
       ("process", .word(isInitialized ? "runs" : "starts")), ("sent", .number(sent)),
       ("received", .number(received)),
     ]
-      + (host.recentOutput.last.map { [("last output", .text($0))] } ?? [])
+      + (host.output.recent.last.map { [("last output", .text($0))] } ?? [])
   }
 
   var deadline: Instant { process == nil ? .zero : pendingRequest?.until ?? .never }
@@ -72,7 +72,7 @@ final class MaelstromNode: HostRole {
   }
 
   private func failure(_ invariant: StaticString, _ what: String, on host: MachineHost) -> ProcessFailure {
-    let suffix = host.recentOutput.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
+    let suffix = host.output.recent.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
     return ProcessFailure(violating: invariant, what + suffix)
   }
 

@@ -168,7 +168,8 @@ extension MaelstromSettings: ProcessSettings {
     let shared = MaelstromPlan(scenario)
     let cluster = MachineCluster(names: shared.names, nodes: nodes.count)
     let kinds = machines(in: cluster) + Array(repeating: .simulated, count: shared.names.count - nodes.count)
-    let hosts = kinds.enumerated().map { MachineHost($0, of: cluster, $1, limits: .init(), reachesOthers: false) }
+    let configuration = HostConfiguration(scenario, cluster, telemetry, connectsHosts: false)
+    let hosts = kinds.enumerated().map { MachineHost($0, $1, configuration, ClusterLifecycle()) }
     var requests = scenario.workload?.arrivals(nodes: nodes.count) { $0 }
     // The protocol cannot express a compare-and-set that expects an absent key.
     requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }

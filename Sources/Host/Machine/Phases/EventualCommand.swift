@@ -54,7 +54,7 @@ final class EventualCommand: HostTask {
     guard job == nil, now >= retryAt, host.role != nil else { return nil }
     job = RepeatingCommand(command, label: "eventually")
     begunAt = now
-    host.tasks.append(self)
+    host.add(self)
     simulation.wake(host.index)
     return nil
   }

@@ -20,7 +20,7 @@ struct NodeRecoveryCheck {
 
   /// Returns the reason why the node has not recovered, or nil if it has.
   func failure(at now: Instant) -> SettleReport.Failure? {
-    guard !host.hasFinished else { return nil }
+    guard !host.history.hasFinished else { return nil }
     let skipped = scenario.settle.skipped
     if !skipped.contains(.noCrashLoop), let failure = crashLoop(at: now) { return failure }
     let limit = context.schedule.limitText
@@ -36,7 +36,7 @@ struct NodeRecoveryCheck {
   }
 
   private var isUnfinishedJob: Bool {
-    guard !host.hasServed else { return false }
+    guard !host.history.hasServed else { return false }
     if [.finish, .retry].contains(host.program.onExit) { return baseline()?.jobs.contains(host.index) == true }
     let hasCompleted = exits.contains { $0.reason == .workDone && $0.at > context.healedAt }
     guard host.program.onExit == .restart, scenario.workload == nil, !hasCompleted else { return false }
@@ -48,7 +48,7 @@ struct NodeRecoveryCheck {
     let server = role as? ServerNode
     if let reason = server?.unrecoveredReason(on: host, hasClients: scenario.workload != nil) { return reason }
     // Some servers listen only while they are the leader. A wrapper script can outlive the server that it started.
-    guard host.hasListened, !host.network.stack.acceptsConnections, host.program.leader == nil,
+    guard host.history.hasListened, !host.network.stack.acceptsConnections, host.program.leader == nil,
       host.program.health == nil, baseline()?.listeners.contains(host.index) == true
     else { return nil }
     return "it did not listen on any port, although it does without faults"
@@ -67,7 +67,7 @@ struct NodeRecoveryCheck {
     guard let last = exits.last, isCrash(last) else { return nil }
     let crashes = exits.count { $0.at > context.healedAt && isCrash($0) }
     let requiredUptime = max(Self.minStableTime, crashes > 0 ? last.uptime * 2 : .zero)
-    let uptime = host.role == nil ? .zero : now - host.startedAt
+    let uptime = host.role == nil ? .zero : now - host.history.serverStartedAt
     guard uptime < requiredUptime, crashes >= Self.crashLoopThreshold || !context.schedule.isOver(at: now) else {
       return nil
     }

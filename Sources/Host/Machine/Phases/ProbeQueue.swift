@@ -95,7 +95,7 @@ struct ProbeQueue {
         timeout: max(timeout, minimum, entrySchedule.backoff(at: now)),
         reconnects: reconnected.insert(route.client).inserted)
       inFlight = (probe, now)
-      hosts[route.client].probe = probe
+      hosts[route.client].sendInNextStep(probe)
       simulation.wake(route.client)
       return false
     }

@@ -77,7 +77,7 @@ final class ReportedVerifier: ServiceVerifier {
   private func throttle(by pause: Nanoseconds) {
     guard ledger.completions >= nextPause else { return }
     nextPause = ledger.completions + Self.operationsInBurst
-    for client in clients { client.pause = pause }
+    for client in clients { client.schedule.requestPause(pause) }
   }
 
   private func hasHalfOpenConnection(_ client: Int) -> Bool {

@@ -156,7 +156,7 @@ final class RunPhases {
     }
     // A server may legitimately refuse to start with damaged files.
     let refusing = present.filter { node in
-      hosts[node].isDamaged && exits.contains { $0.process == node && $0.reason == .diskError }
+      hosts[node].diskCondition.isDamaged && exits.contains { $0.process == node && $0.reason == .diskError }
         && hosts[node].service != .ready
     }
     ledger.report.damagedNodes = refusing.map { hosts[$0].name }
@@ -183,7 +183,8 @@ final class RunPhases {
     guard ledger.report.failures.isEmpty, !isRealTime, !scenario.settle.skipped.contains(.serviceRecovers) else {
       return .zero
     }
-    let restarts = context.nodes.map { hosts[$0] }.filter { !$0.hasFinished && $0.hasRestarted }.map(\.startedAt)
+    let restarts = context.nodes.map { hosts[$0] }.filter { !$0.history.hasFinished && $0.history.hasRestarted }
+      .map(\.history.serverStartedAt)
     return restarts.max().map { $0 + Self.minUptime } ?? .zero
   }
 
@@ -260,7 +261,7 @@ final class RunPhases {
       return status.failure != nil && !status.isServing(since: context.healedAt)
     }
     ledger.report.waits += (stuckNodes + silent).prefix(1).compactMap { analysis.describe(hosts[$0]) }
-    let damaged = Set(stuckNodes + silent).sorted().map { hosts[$0] }.filter(\.isDamaged).map(\.name)
+    let damaged = Set(stuckNodes + silent).sorted().map { hosts[$0] }.filter(\.diskCondition.isDamaged).map(\.name)
     ledger.report.damagedNodes += damaged.filter { !ledger.report.damagedNodes.contains($0) }
   }
 }

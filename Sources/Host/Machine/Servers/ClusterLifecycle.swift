@@ -45,9 +45,8 @@ final class ClusterLifecycle {
   /// Creates the lifecycle of a cluster that is ready immediately.
   init() {}
 
-  /// Creates the startup stages from the settings. This object does not retain `hosts`, because they own it.
-  init(_ settings: ServerSettings, hosts: [MachineHost], template: TemplateRun?) {
-    self.hosts = hosts.map(Unmanaged.passUnretained)
+  /// Creates the startup stages from the settings.
+  init(_ settings: ServerSettings, template: TemplateRun?) {
     control.variantNames = [Scenario.baseVariant] + settings.variantNames
     membership = settings.membership.map { TrueMembership($0, candidates: settings.candidates) }
     guard settings.hasStartUp || template != nil else { return }
@@ -72,6 +71,12 @@ final class ClusterLifecycle {
     }
     stages.append(
       Stage(nodes: Array(settings.nodes.indices), after: Array(roles.indices), job: settings.initialization))
+  }
+
+  /// Registers the hosts that share this object. It does not retain them, because they own it.
+  func register(_ hosts: [MachineHost]) {
+    precondition(self.hosts.isEmpty, "the hosts must be registered only once")
+    self.hosts = hosts.map(Unmanaged.passUnretained)
   }
 
   /// The startup section of the simulation plan, or nil if the cluster is ready immediately.
@@ -114,7 +119,7 @@ final class ClusterLifecycle {
 
   /// The reasons why the run is inconclusive, one sentence each.
   var inconclusiveReasons: [String] {
-    let isOver = stages.last?.nodes.allSatisfy { host($0).hasFinished } ?? false
+    let isOver = stages.last?.nodes.allSatisfy { host($0).history.hasFinished } ?? false
     return template?.inconclusiveReasons ?? (isOver ? ["all nodes had finished before the end of the run"] : [])
   }
 
@@ -170,9 +175,9 @@ final class ClusterLifecycle {
   private func awaited(by node: Int) -> Int? {
     dependencies[node]?.first { other, condition in
       switch condition {
-      case .started: host(other).firstStart == nil
+      case .started: host(other).history.firstStart == nil
       case .ready: host(other).service != .ready
-      case .finished: !host(other).hasFinished
+      case .finished: !host(other).history.hasFinished
       }
     }?.node
   }
@@ -193,7 +198,7 @@ final class ClusterLifecycle {
         stages[index].state = .done
         failure = error.map { "the cluster did not become ready: on \(host.name), the init command \($0)" }
       }
-      host(first).tasks.append(task)
+      host(first).add(task)
       observer.notifications.append(.wakes(first))
     default: return false
     }
@@ -214,7 +219,7 @@ final class ClusterLifecycle {
     while let other = awaited(by: node.index) { node = host(other) }
     let state = node.service == .ready ? "the command had not finished" : "it was down"
     let reason = stage.state == .initializing ? "the init command was still running" : node.notReadyReason ?? state
-    let last = node.recentOutput.last.map { "; its last line was “\($0.prefix(300))”" } ?? ""
+    let last = node.output.recent.last.map { "; its last line was “\($0.prefix(300))”" } ?? ""
     return "\(start): on \(node.name), \(reason)\(last)"
   }
 }

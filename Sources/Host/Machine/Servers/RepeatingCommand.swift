@@ -66,11 +66,10 @@ final class RepeatingCommand {
 
   private func start(on host: MachineHost) throws -> Result? {
     if let label { try host.log("[\(label)] $ \(host.expand(command.line, values))", isHighlighted: true) }
-    host.jobs += 1
+    let number = host.seeds.nextCommandNumber()
     deadline = timeout.map { host.clock + $0 } ?? .never
     do {
-      // The offset avoids collisions with operation numbers.
-      process = try host.program.launch(command, number: 1 << 62 + host.jobs, values, mergesOutput: true, on: host)
+      process = try host.program.launch(command, number: number, values, mergesOutput: true, on: host)
       return nil
     } catch {
       return finish("did not run: \(error)", isMissing: true, on: host)
@@ -127,7 +126,7 @@ final class CommandTask: HostTask {
 
 extension MachineHost {
   func perform(_ order: ActionCommand) {
-    tasks.removeAll { ($0 as? CommandTask)?.action == order.number }
+    removeTasks(ofAction: order.number)
     lastError = nil
     wake()
     guard let step = order.task as? OperatorStep else { return }
@@ -140,7 +139,7 @@ extension MachineHost {
     let task = CommandTask(RepeatingCommand(step, values), action: order.number, retries: step.retries) {
       $0.observer.notifications.append(.finished(order.number, failure: $1))
     }
-    tasks.append(task)
+    add(task)
   }
 
   /// Performs a `signal` or `files` step. Returns the reason if it fails.

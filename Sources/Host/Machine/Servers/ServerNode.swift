@@ -18,6 +18,8 @@ final class ServerNode: HostRole {
   /// The timeout after which a readiness or leader check counts as failed.
   private static let checkTimeout = Nanoseconds.seconds(5)
   private static let terminationGracePeriod = Nanoseconds.seconds(10)
+  private static let termination = ServerStop(
+    signal: OperatorStep.Signal.terminate.number, within: terminationGracePeriod)
 
   private let settings: ServerSettings.Program
   private var phase = Phase.new
@@ -87,7 +89,7 @@ final class ServerNode: HostRole {
   ///
   /// - Parameter hasClients: whether a workload checks the service too.
   func unrecoveredReason(on host: MachineHost, hasClients: Bool) -> String? {
-    guard host.orderedStop == nil else { return "its server was stopped" }
+    guard host.orders.stop == nil else { return "its server was stopped" }
     guard phase == .running else { return notReadyReason(on: host) }
     let stack = host.network.stack
     if let port = settings.readiness?.port, stack.listener(on: port) == nil {
@@ -115,11 +117,11 @@ final class ServerNode: HostRole {
 
   func advance(on host: MachineHost) throws {
     deadline = .never
-    if phase == .new, let delay = host.startDelay.take() { delayedUntil = host.clock + delay }
-    if let stop = host.faults.stop ?? host.orderedStop { begin(stop, on: host) }
-    if phase == .new, host.hasFinished { phase = .finished }
+    if phase == .new, let delay = host.orders.takeStartDelay() { delayedUntil = host.clock + delay }
+    if let stop = host.faults.stop ?? host.orders.stop { begin(stop, on: host) }
+    if phase == .new, host.history.hasFinished { phase = .finished }
     if phase == .new, host.clock < earliestStart(on: host) { return deadline = earliestStart(on: host) }
-    if phase == .new { try host.isSetUp ? startServer(on: host) : setUp(host) }
+    if phase == .new { try host.diskCondition.isSetUp ? startServer(on: host) : setUp(host) }
     if phase == .settingUp { try pollCachedSetup(on: host) }
     for position in processes.indices.reversed() { try poll(position, on: host) }
     if phase == .running { try runChecks(on: host) }
@@ -149,14 +151,14 @@ final class ServerNode: HostRole {
     processes.remove(at: position)
     if phase == .running, wasRequested(end, of: name, at: host.clock) {
       // Restart immediately, so that the simulator's restart delay does not count as recovery time.
-      begin(ServerStop(signal: OperatorStep.Signal.terminate.number, within: Self.terminationGracePeriod), on: host)
+      begin(Self.termination, on: host)
     }
     if case .stopping = phase, end.limit == nil {
       return host.note("\(name.map { "the process \($0)" } ?? "the server") \(end)")
     }
     if phase == .settingUp, end == .exited(0) { return try startServer(on: host) }
     // A server that has a health check or has listened is not a job, unless another node waits for it to finish.
-    let isJob = host.lifecycle.isJob(host.index) || !host.hasServed && settings.health == nil
+    let isJob = host.lifecycle.isJob(host.index) || !host.history.hasServed && settings.health == nil
     let hasWorked = phase == .running && name == nil && end == .exited(0) && isJob
     if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil {
       host.lifecycle.settle(host)
@@ -164,13 +166,13 @@ final class ServerNode: HostRole {
     if hasWorked, [.finish, .retry].contains(settings.onExit) {
       processes = []
       phase = .finished
-      host.hasFinished = true
+      host.history.recordFinish()
       check = nil
       lateCheck = nil
       leaderCheck = nil
       healthCheck = nil
       host.stepObservations.finish =
-        "\(end)" + (host.recentOutput.last.map { " after writing “\($0.prefix(300))”" } ?? "")
+        "\(end)" + (host.output.recent.last.map { " after writing “\($0.prefix(300))”" } ?? "")
       return host.note("the command has finished")
     }
     let mayExit = settings.onExit == .restart || settings.onExit == .retry && end != .exited(0)
@@ -181,8 +183,7 @@ final class ServerNode: HostRole {
     {
       // Many servers exit when they are removed. The machine stays up, so that a manager can use it again.
       membership.observeExit(of: host.index, host.failure(after: end, of: process))
-      host.orderedStop = ServerStop(
-        signal: OperatorStep.Signal.terminate.number, within: Self.terminationGracePeriod)
+      host.orders.orderStop(Self.termination)
       host.wake()
       return host.note("the server \(end)")
     }
@@ -211,23 +212,24 @@ final class ServerNode: HostRole {
 
   private func earliestStart(on host: MachineHost) -> Instant {
     guard delayedUntil == .zero else { return delayedUntil }
-    guard !host.hasEverBeenSetUp, let first = host.firstStart else { return host.clock }
-    return first + Nanoseconds(Int64(host.seed % UInt64(settings.startSpread.count + 1)))
+    guard !host.diskCondition.hasEverBeenSetUp, let first = host.history.firstStart else { return host.clock }
+    return first + Nanoseconds(Int64(host.seeds.incarnationSeed % UInt64(settings.startSpread.count + 1)))
   }
 
   /// Writes the files that the scenario defines to the host's disk. A file is skipped if the same content was
   /// written before, so that any changes made by the server are preserved.
   private func writeFiles(on host: MachineHost) throws {
-    for (name, text) in settings.files.sorted(by: { $0.key < $1.key }) where host.writtenFiles[name] != text {
+    for (name, text) in settings.files.sorted(by: { $0.key < $1.key }) {
+      guard !host.diskCondition.hasWritten(text, to: name) else { continue }
       try host.disk?.create(name, host.expand(text))
-      host.writtenFiles[name] = text
+      host.diskCondition.recordWrite(of: text, to: name)
     }
   }
 
   private func setUp(_ host: MachineHost) throws {
     // A crash may have interrupted an earlier attempt.
     host.disk?.wipe(forSetup: true)
-    host.writtenFiles = [:]
+    host.diskCondition.beginSetup()
     try writeFiles(on: host)
     guard let setup = settings.setup else { return try startServer(on: host) }
     phase = .settingUp
@@ -238,12 +240,13 @@ final class ServerNode: HostRole {
 
   private func cached(_ setup: ServerCommand, on host: MachineHost) -> CachedSetup? {
     // A replacement disk must not get the same random identifiers as the original.
-    guard settings.reusesSetup, !host.hasEverBeenSetUp, let image = host.image, image.volumePaths.isEmpty,
+    guard settings.reusesSetup, !host.diskCondition.hasEverBeenSetUp, let image = host.image,
+      image.volumePaths.isEmpty,
       host.lifecycle.template == nil
     else { return nil }
     let setupKey = CachedSetup.SetupKey(
       settings.expand(setup, on: host), files: settings.files.mapValues { host.expand($0) }, image: image,
-      ip: host.network.stack.ip, limits: host.limits, wall: host.wall)
+      ip: host.network.stack.ip, limits: host.configuration.limits, wall: host.wall)
     return CachedSetup.of(setupKey)
   }
 
@@ -259,15 +262,14 @@ final class ServerNode: HostRole {
   }
 
   private func startServer(on host: MachineHost) throws {
-    if !host.isSetUp { host.disk?.makeDurable() }
-    host.isSetUp = true
+    if !host.diskCondition.isSetUp { host.disk?.makeDurable() }
+    host.diskCondition.finishSetup()
     try writeFiles(on: host)
     phase = .running
     host.dispensableCalls.start(settings)
     host.stepObservations.hasStartedServer = true
     // A server that restarts within the same host incarnation gets a new random seed.
-    let first = host.jobs << 16
-    host.jobs += 1
+    let first = host.seeds.nextServerNumber()
     processes = try settings.commands(expandingLists: host.expandLists).enumerated().map { position, each in
       let number = first + (position == 0 ? 0 : UInt64(position) + 1)
       var command = settings.expand(each.command, on: host)
@@ -293,9 +295,11 @@ final class ServerNode: HostRole {
 
   private func runChecks(on host: MachineHost) throws {
     try checkHealth(on: host)
-    if !host.hasServed, settings.health == nil { host.hasServed = host.network.stack.acceptsConnections }
+    if !host.history.hasServed, settings.health == nil, host.network.stack.acceptsConnections {
+      host.history.recordListening()
+    }
     if let end = settlesAt {
-      if host.network.stack.acceptsConnections || end <= host.clock || host.hasAnnouncedSetup {
+      if host.network.stack.acceptsConnections || end <= host.clock || host.history.hasAnnouncedSetup {
         settlesAt = nil
       } else {
         deadline = min(deadline, end)
@@ -325,7 +329,7 @@ final class ServerNode: HostRole {
       host.stepObservations.health.append(result.failure)
       if result.failure == nil {
         awaitsHealth = false
-        host.hasServed = !host.lifecycle.isJob(host.index)
+        host.history.recordPassedHealthCheck(isJob: host.lifecycle.isJob(host.index))
       }
     }
     deadline = min(deadline, healthCheck.deadline)

@@ -237,18 +237,19 @@ extension ServerSettings: ProcessSettings {
       return ([name] + Set(others).subtracting([name]).sorted()).map { (name: $0, ip: cluster.ip(of: index)) }
     }
     let template = TemplateRun((try? templates()) ?? [], in: scenario, seed: seed)
+    let configuration = HostConfiguration(
+      scenario, cluster, telemetry, connectsHosts: true, limits: limits, secrets: secrets)
+    let lifecycle = ClusterLifecycle(self, template: template)
     let hosts = cluster.names.enumerated().map { index, name in
       let kind = MachineHost.Kind.isolated { program in
         var image = try machine(for: program, named: name, hosts: addresses)
         image.runsTemplates = template != nil
         return image
       }
-      return MachineHost(index, of: cluster, kind, limits: limits, reachesOthers: true)
+      return MachineHost(index, kind, configuration, lifecycle)
     }
-    let lifecycle = ClusterLifecycle(self, hosts: hosts, template: template)
+    lifecycle.register(hosts)
     lifecycle.healing = healingRun(in: scenario)
-    for host in hosts { host.lifecycle = lifecycle }
-    for host in hosts { host.secrets = secrets }
     let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
     // An operation's server is assigned before it is known which client sends it and which nodes are present by
     // then.
@@ -263,7 +264,7 @@ extension ServerSettings: ProcessSettings {
       if index < nodes.count, !hasServer(index) { return IdleRole(program(of: index)) }
       guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
       // Clients start when the cluster is ready.
-      guard let workload = scenario.delayed(by: (hosts[index].firstStart ?? .zero) - .zero).workload else {
+      guard let workload = scenario.delayed(by: (hosts[index].history.firstStart ?? .zero) - .zero).workload else {
         preconditionFailure("a scenario with clients must have a workload")
       }
       var setup = clients[(index - nodes.count) % clients.count]

@@ -83,7 +83,7 @@ final class TemplateRun {
     else { return }
     if json["antithesis_setup"] != nil {
       isSetUp = true
-      host.hasAnnouncedSetup = true
+      host.history.recordSetupAnnouncement()
     }
     guard let seconds = json["stop_faults"]?.text.flatMap(Double.init), seconds >= 0 else { return }
     host.observer.notifications.append(.stopsFaults(for: Nanoseconds(Int64(min(seconds, 1e6) * 1e9))))

@@ -1,0 +1,60 @@
+import FaultlineEngine
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineStorage
+import FaultlineSystem
+
+/// The settings of a run's hosts, and the objects that all of them share.
+struct HostConfiguration {
+  let cluster: MachineCluster
+  /// Whether a host's sockets can reach the other hosts.
+  let connectsHosts: Bool
+  let limits: MachineLimits
+  let secrets: Secrets
+  let telemetry: TelemetryPlan
+  let triggers: WatchedTriggers
+  let ledger: ServiceLedger
+  /// The initial file system model for a disk, or nil if no fault requires file system modeling.
+  let fileSystem: FileSystem?
+  /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
+  private let allowedLosses: Set<String>?
+  private let probes: FunctionProbes?
+
+  init(
+    _ scenario: Scenario, _ cluster: MachineCluster, _ telemetry: TelemetryPlan, connectsHosts: Bool,
+    limits: MachineLimits = MachineLimits(), secrets: Secrets = Secrets()
+  ) {
+    self.cluster = cluster
+    self.connectsHosts = connectsHosts
+    self.limits = limits
+    self.secrets = secrets
+    self.telemetry = telemetry
+    triggers = WatchedTriggers(planned: scenario.faults.compactMap(\.trigger))
+    ledger = ServiceLedger(scenario.workload?.operations.base)
+    let listsPoints = telemetry.crashStates != nil
+    let changesFiles = scenario.faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
+    let needsModel = listsPoints || changesFiles || scenario.faults.contains { $0.trigger?.needsUnsynced == true }
+    fileSystem = needsModel ? FileSystem(scenario.fileSystem, identifiesStates: listsPoints) : nil
+    allowedLosses = scenario.allowedLosses
+    probes = telemetry.knownBehaviors.map(FunctionProbes.init)
+  }
+
+  /// Whether the run records the behaviors that guide a search.
+  var recordsObservations: Bool { probes != nil }
+
+  /// Creates the observer of a host's programs. Only nodes record crash points and coverage.
+  func makeObserver(for host: Int) -> MachineObserver {
+    let observer = MachineObserver(of: NodeID(UInt32(host)), triggers)
+    guard host < cluster.nodes else { return observer }
+    observer.crashStates = telemetry.crashStates
+    observer.probes = probes
+    return observer
+  }
+
+  /// Returns a predicate that takes the description of an unsynced change and returns whether a power loss may
+  /// discard that change. Returns nil if all unsynced changes may be discarded.
+  func lossFilter(forHostNamed name: String) -> ((String) -> Bool)? {
+    allowedLosses.map { allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
+  }
+}
