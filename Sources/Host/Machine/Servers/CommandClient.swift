@@ -30,7 +30,7 @@ final class CommandClient: HostRole {
   init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan) {
     self.settings = settings
     timeout = workload.timeout
-    readsLists = workload.operations.base.functions.contains { $0 == .append || $0 == .add }
+    readsLists = workload.operations.base.readsLists
   }
 
   var program: ServerSettings.Program? { settings.program }
@@ -66,7 +66,7 @@ final class CommandClient: HostRole {
   private func end(_ call: PendingCall, with outcome: Outcome, on host: MachineHost) {
     var outcome = outcome
     outcome.server = call.server
-    host.effects.append(.reply(call.request, host.secrets.masked(outcome)))
+    host.complete(call.request, with: outcome)
   }
 
   func advance(on host: MachineHost) throws {

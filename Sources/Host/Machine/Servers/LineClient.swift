@@ -1,4 +1,3 @@
-import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
@@ -8,10 +7,7 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 
 /// A client backed by a long-running program, which reads one operation at a time as a JSON line and responds with
-/// the outcome:
-///
-///     {"f": "put", "key": "k1", "value": 3, "server": "n1", "workload": "register"}
-///     {"type": "ok"}
+/// a `ClientMessage`.
 ///
 /// If the program times out, it is killed to discard the operation's state, and restarted for the next operation.
 final class LineClient: HostRole {
@@ -114,7 +110,7 @@ final class LineClient: HostRole {
     call.deadline = host.clock + (call.probe?.timeout ?? plan.timeout)
     call.server = operation.server ?? server(on: host)
     current = call
-    let readsList = operation.function == .get && workload.functions.contains { $0 == .append || $0 == .add }
+    let readsList = operation.function == .get && workload.readsLists
     var line: [String: Value] = [
       "workload": .text(workload.name), "f": .text(readsList ? "get_list" : "\(operation.name)"),
       "server": .text(call.server),
@@ -133,20 +129,12 @@ final class LineClient: HostRole {
 
   private func takeOutput(on host: MachineHost) throws {
     guard let process else { return }
-    try host.readClient(process) { line, json in
-      if let current, json?["type"] == "malformed" { throw Self.malformed(current, "\(json?["error"] ?? "")") }
-      if json?["replaced"] == .truth(true) { noteReplacement(on: host) }
-      guard let current, let json, let kind = json["type"]?.text.flatMap(OutcomeKind.init) else {
-        let expected =
-          current == nil
-          ? "one line for each operation" : "a JSON object with the `type` ok, fail, info or violation"
-        throw ProcessFailure(brokenClient: "wrote '\(line.prefix(200))'; expected \(expected)")
-      }
-      let outcome =
-        kind == .ok
-        ? try Self.success(of: current, json["value"])
-        : Outcome(kind, error: json["error"]?.description)
-      end(with: outcome, on: host)
+    try host.readClient(process) { message in
+      if message.hasReconnected { noteReplacement(on: host) }
+      guard let current else { throw message.unexpected("one line for each operation") }
+      var operation = current.operation
+      operation.server = current.server
+      end(with: try message.outcome(of: operation, chosenBy: .workload), on: host)
     }
     guard let end = process.end else { return }
     let failure = host.failure(after: end, of: process)
@@ -155,70 +143,12 @@ final class LineClient: HostRole {
       brokenClient: "\(failure.detail). The client `\(builtIn.rawValue)` needs \(builtIn.requirement)")
   }
 
-  private static func malformed(_ call: PendingCall, _ reason: String) -> ProcessFailure {
-    ProcessFailure(
-      violating: "replies-are-valid",
-      "got a successful response to `\(call.operation.name)` from \(call.server) that cannot be parsed: \(reason)")
-  }
-
-  private static func success(of call: PendingCall, _ value: Value?) throws -> Outcome {
-    let function = call.operation.function
-    let shape = ResultShape(of: function)
-    // Go encodes an empty slice or map as null.
-    if let value, value != .null || shape == .number, !shape.fits(value) {
-      throw malformed(call, "found \(value.json.prefix(200)); expected \(shape.rawValue)")
-    }
-    switch (function, value) {
-    case (.cas, .truth(let isEqual)): return isEqual ? .ok() : .mismatch
-    case (.cas, _), (.get, nil):
-      let expected = function == .cas ? "true, or false if the key had another value" : "the value read, or null"
-      throw ProcessFailure(
-        brokenClient: "responded to `\(function.name)` without a result; expected `value` to be \(expected)")
-    case (.get, .text(let text)):
-      guard Int64(text) != nil else { throw malformed(call, "found '\(text.prefix(200))'; expected an integer") }
-      throw ProcessFailure(brokenClient: "responded to `get` with the string \"\(text)\"; expected a JSON number")
-    // An empty list is equivalent to an absent key.
-    case (.get, _): return .ok(value == .list([]) ? .null : value)
-    default: return .ok(Register.functions.contains(function) ? nil : value)
-    }
-  }
-
   private func end(with outcome: Outcome, on host: MachineHost) {
     guard let call = exchange(&current, with: nil) else { return }
     var outcome = outcome
     outcome.server = call.server
     outcome.argument = call.argument
     memory.remember(call.operation, outcome)
-    host.effects.append(.reply(call.request, host.secrets.masked(outcome)))
-  }
-}
-
-extension MachineHost {
-  /// Logs the output of a long-running client, and calls `take` for each line that looks like JSON and is not an
-  /// assertion.
-  ///
-  /// - Throws: `ProcessFailure` if one of the client's own assertions failed.
-  func readClient(_ process: any HostedProcess, _ take: (_ line: String, _ json: Value?) throws -> Void) throws {
-    func failure(_ reason: String) -> ProcessFailure {
-      ProcessFailure(violating: "client-assertion", "reported: \(reason)")
-    }
-    for line in process.takeText() {
-      try log(line)
-      guard line.hasPrefix("{"), !takeAssertion(in: line) else { continue }
-      let json = Value(line: line)
-      if json?["type"] == "violation" { throw failure("\(json?["error"] ?? "an assertion failed")") }
-      try take(line, json)
-    }
-    let errors = process.takeErrors()
-    for line in errors {
-      try log("(standard error) \(line)")
-      takeAssertion(in: line)
-    }
-    // Python and Node.js end their output with this line after a failed `assert`.
-    guard let end = process.end, end != .exited(0), let last = errors.last, last.hasPrefix("AssertionError") else {
-      return
-    }
-    let message = last.drop { $0 != ":" }.dropFirst(2)
-    throw failure(message.isEmpty ? last : String(message))
+    host.complete(call.request, with: outcome)
   }
 }

@@ -7,20 +7,10 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// A client backed by a program that chooses its own operations and reports them as JSON lines in Jepsen's history
-/// format:
+/// A client backed by a program that chooses its own operations, and writes a `ClientMessage` before and after each.
 ///
-///     {"type": "invoke", "f": "write", "key": "x", "value": 3, "server": "n1", "process": 0}
-///     {"type": "ok", "process": 0}
-///
-/// Each line takes effect at the virtual time at which it is written.
+/// Each message takes effect at the virtual time at which it is written.
 final class ReportingClient: HostRole {
-  private struct Unexpected: Error { let expected: String }
-
-  private static let functions: [String: Function] = [
-    "read": .get, "write": .put, "cas": .cas, "delete": .delete, "append": .append, "txn": .listTransaction,
-  ]
-
   private let settings: ClientSetup
   /// The time at which the client stops, or `never` if the settle phase stops it.
   private let stopsAt: Instant
@@ -28,7 +18,7 @@ final class ReportingClient: HostRole {
   private var process: (any HostedProcess)?
   private(set) var deadline: Instant
   /// The pending operations, keyed by the thread identifier in the `process` field.
-  private var open: [Value?: (request: RequestID, function: Function, since: Instant)] = [:]
+  private var open: [Value?: (request: RequestID, operation: Operation, since: Instant)] = [:]
 
   var program: ServerSettings.Program? { settings.program }
 
@@ -68,66 +58,23 @@ final class ReportingClient: HostRole {
       }
     }
     guard let process else { return }
-    try host.readClient(process) { line, json in
-      do throws(Unexpected) { try take(json, on: host) } catch {
-        throw ProcessFailure(
-          brokenClient: "wrote '\(line.prefix(200))'; expected \(error.expected)")
-      }
-    }
+    try host.readClient(process) { try take($0, on: host) }
     guard let end = process.end, end != .exited(0) else { return }
     throw host.failure(after: end, of: process).attributedToClient
   }
 
-  private func take(_ json: Value?, on host: MachineHost) throws(Unexpected) {
-    guard let json, let type = json["type"]?.text else {
-      throw Unexpected(expected: "a JSON object with a `type`")
-    }
-    let thread = json["process"]
-    guard type != "invoke" else {
-      guard open[thread] == nil else {
-        throw Unexpected(expected: "the outcome of the last operation first, or another `process`")
+  private func take(_ message: ClientMessage, on host: MachineHost) throws {
+    if message.isInvocation {
+      guard open[message.thread] == nil else {
+        throw message.unexpected("the outcome of the last operation first, or another `process`")
       }
-      let operation = try Self.operation(json)
-      open[thread] = (host.begin(operation), operation.function, host.clock)
-      return
-    }
-    guard let kind = OutcomeKind(rawValue: type) else {
-      throw Unexpected(expected: "the type invoke, ok, fail or info")
-    }
-    guard let (request, function, _) = open.removeValue(forKey: thread) else {
-      throw Unexpected(expected: "a preceding line of type invoke")
-    }
-    let hasResult = kind == .ok && (function == .get || function == .listTransaction)
-    guard !hasResult || json["value"] != nil else {
-      throw Unexpected(expected: "the `value` that was read, or null")
-    }
-    let outcome = Outcome(
-      kind, value: hasResult ? json["value"].map(Self.value) : nil,
-      error: kind == .ok ? nil : json["error"]?.description)
-    host.effects.append(.reply(request, host.secrets.masked(outcome)))
-  }
-
-  /// Converts an empty list to null, because a key with an empty list is equivalent to an absent key. Other values
-  /// are returned unchanged.
-  private static func value(_ json: Value) -> Value { json == .list([]) ? .null : json }
-
-  private static func operation(_ json: Value) throws(Unexpected) -> Operation {
-    guard let function = json["f"]?.text.flatMap({ functions[$0] }) else {
-      throw Unexpected(expected: "read, write, cas, delete, append or txn in `f`")
-    }
-    var operation = Operation(function, key: function == .listTransaction ? nil : json["key"] ?? .null)
-    operation.server = json["server"]?.description
-    operation.thread = json["process"]
-    if function == .cas {
-      guard let pair = json["value"]?.list, pair.count == 2 else {
-        throw Unexpected(expected: "the old and the new value in `value`: [1, 2]")
+      let operation = try message.operation()
+      open[message.thread] = (host.begin(operation), operation, host.clock)
+    } else {
+      guard let (request, operation, _) = open.removeValue(forKey: message.thread) else {
+        throw message.unexpected("a preceding line of type invoke")
       }
-      operation.expected = value(pair[0])
-      operation.value = value(pair[1])
-    } else if function != .get, function != .delete {
-      guard let written = json["value"] else { throw Unexpected(expected: "a `value`") }
-      operation.value = value(written)
+      host.complete(request, with: try message.outcome(of: operation, chosenBy: .client))
     }
-    return operation
   }
 }
