@@ -64,7 +64,7 @@ final class MachineHost: @unchecked Sendable {
   var history = HostHistory()
   var diskCondition = DiskCondition()
   var schedule = HostSchedule()
-  var output = OutputLog()
+  var output = HostOutput()
   var seeds = ProcessSeeds(incarnationSeed: 0)
   var orders = ServerOrders()
   var dispensableCalls = DispensableCalls()

@@ -4,15 +4,15 @@ import FaultlineProcesses
 import Testing
 
 @Suite("The output of a host")
-struct OutputLogTests {
+struct HostOutputTests {
   private let start = Instant.zero + .seconds(7)
 
   /// Returns a log that has reached its rate limit with a few long lines.
-  private func fullLog() throws -> OutputLog {
+  private func fullLog() throws -> HostOutput {
     let weight = 1_000
-    let line = String(repeating: "x", count: (weight - 1) * OutputLog.bytesPerLine)
-    var log = OutputLog()
-    for _ in 0..<OutputLog.maxLinesPerSecond / weight { try log.append(line, at: start) }
+    let line = String(repeating: "x", count: (weight - 1) * HostOutput.bytesPerLine)
+    var log = HostOutput()
+    for _ in 0..<HostOutput.maxLinesPerSecond / weight { try log.append(line, at: start) }
     return log
   }
 

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineProcesses
 
 /// Keeps a host's recent output to explain exits, and limits the rate of its output.
-package struct OutputLog {
+package struct HostOutput {
   /// The maximum number of output lines per virtual second.
   package static let maxLinesPerSecond = 200_000
   /// A line counts as one more line for each time that it contains this many bytes.
