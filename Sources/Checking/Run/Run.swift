@@ -16,9 +16,6 @@ package struct Run: Sendable {
   package let budget: UInt64
   /// Whether the run computes digests. A run without digests is faster, but cannot be compared with another run.
   package let digests: Bool
-  /// Whether the run collects abstract cluster states to measure coverage. Collecting them makes the run several
-  /// times slower.
-  package let coverage: Bool
   package var requiredFaults = RequiredFaults.all
 
   /// The faults that must take effect for a run to pass.
@@ -42,14 +39,13 @@ package struct Run: Sendable {
 
   package init(
     _ scenario: Scenario, seed: UInt64? = nil, telemetry: TelemetryPlan? = nil, budget: UInt64 = Run.defaultBudget,
-    digests: Bool = true, coverage: Bool = false
+    digests: Bool = true
   ) {
     self.scenario = Self.prepared(scenario)
     self.seed = seed ?? scenario.seed
     self.telemetry = telemetry ?? TelemetryPlan(scenario)
     self.budget = budget
     self.digests = digests
-    self.coverage = coverage
   }
 
   /// Caches the last prepared workload with its key weights, because a sweep runs one scenario with many seeds.
@@ -112,14 +108,11 @@ package struct Run: Sendable {
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> RunResult? where J.Watched == P {
       var tape = TapeRecorder()
-      var states = AbstractStates(nodes: run.scenario.cluster.nodes.count)
       var passedLines = 0
       while true {
         let left = min(simulation.eventsBetweenChecks, run.budget - simulation.events)
         let end = simulation.end
-        let stop =
-          run.coverage
-          ? states.run(&simulation, until: end, budget: left) : J.run(&simulation, until: end, budget: left)
+        let stop = J.run(&simulation, until: end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         if stop == .budget { tape.record(checkpoint) }
         let lines = Array(simulation.output.lines[passedLines...])
@@ -134,7 +127,7 @@ package struct Run: Sendable {
         if traces, !hasTrace { simulation.dropTrace() }
         if stop == .reached, simulation.now < simulation.end { continue }
         guard stop != .budget || simulation.events >= run.budget else { continue }
-        var result = run.result(simulation, stop, checkpoints: tape.checkpoints, states: states.hashes) {
+        var result = run.result(simulation, stop, checkpoints: tape.checkpoints) {
           progress(Progress(checkpoint))
         }
         if hasTrace { result?.recordedTrace = RecordedTrace(events: simulation.eventTrace()) }
@@ -167,7 +160,7 @@ package struct Run: Sendable {
 
   /// Evaluates a finished simulation. Returns nil if `shouldContinue` cancels the evaluation.
   private func result<P, J: ProgramChecker>(
-    _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
+    _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint],
     isReplayable: Bool = true, while shouldContinue: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
     var recording = simulation.recording()
@@ -274,7 +267,7 @@ package struct Run: Sendable {
       events: simulation.events, recording: recording, violations: violations,
       findings: expected + extraFindings,
       explanation: explanation, proof: proof, figures: figures, incidents: incidents, group: group, marks: marks,
-      states: states, violatorRole: role(ofFirstViolatorIn: simulation),
+      violatorRole: role(ofFirstViolatorIn: simulation),
       nondeterminismReason: processes?.nondeterminismReason,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       crashPoints: processes?.crashPoints ?? [], observations: processes?.observations ?? [],

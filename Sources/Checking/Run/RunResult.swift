@@ -40,8 +40,6 @@ package struct RunResult: Hashable, Sendable {
   package let group: GroupRecord?
   /// The count of each possible rare event, with program-specific events first.
   package let marks: [MarkCount]
-  /// The abstract states that the run reached, ascending; empty unless they were requested.
-  package let states: [UInt64]
   /// The role tags of the process that first violated an invariant; empty if there was no violation.
   package let violatorRole: String
   /// The reason why the run may be nondeterministic; nil if it is deterministic.

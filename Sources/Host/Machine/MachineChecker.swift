@@ -212,10 +212,4 @@ package struct MachineChecker: ProgramChecker {
       Figures(.automaticRestarts, [Double(report.exits.count)])
     ]
   }
-
-  package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
-    guard maelstrom == nil else { return Spread.abstraction(spreads, conditions) }
-    // Omit the epoch: for a server it is a timestamp, which would make every state unique.
-    return zip(programs, conditions).map { UInt64($0.status.tags) << 1 | ($1 == .up ? 1 : 0) }
-  }
 }

@@ -31,7 +31,7 @@ struct RootCommand: AsyncParsableCommand {
           ReplayCommand.self, InspectCommand.self, ShellCommand.self, DumpCommand.self, PacketsCommand.self,
           BranchCommand.self, PairCommand.self, ScoreCommand.self,
           ResultsCommand.self,
-          CompareCommand.self, MergeCommand.self, CoverageCommand.self,
+          CompareCommand.self, MergeCommand.self,
         ]),
       CommandGroup(
         name: "Observability",
@@ -75,6 +75,7 @@ struct RootCommand: AsyncParsableCommand {
       if ["digests", "mutants", "reference-experiments", "raft-script", "bench"].contains(word) {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
+      if word == "coverage" { return "'coverage' was removed; use 'sweep', which counts rare events" }
       if ["test", "archive", "release", "lab", "live"].contains(word) {
         return
           "'\(word)' is only available through the `faultline` script in a source checkout"

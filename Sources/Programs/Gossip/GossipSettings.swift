@@ -74,8 +74,4 @@ extension GossipChecker: ProgramChecker {
     [.spreadTime(spreads, live, until: end), Figures(.lostChanges, [Double(lostRumors)])]
   }
   package static var spreadTerms: SpreadTerms { SpreadTerms(item: "rumour") }
-
-  package func abstraction(_ programs: [Gossip], _ conditions: [ProcessState]) -> [UInt64] {
-    Spread.abstraction(rumors.lazy.map(\.spread), conditions)
-  }
 }

@@ -118,14 +118,6 @@ extension ReplicaChecker: ProgramChecker {
       Figures(.changedByEviction, [Double(collections.changed.count)]),
     ]
   }
-
-  /// Returns the number of events between samples of the abstract cluster state. The interval equals the node
-  /// count, because each sample visits every change on every node and thus costs more in a larger cluster.
-  package static func abstractionInterval(nodes: Int) -> Int { nodes }
-
-  package func abstraction(_ programs: [Replica], _ conditions: [ProcessState]) -> [UInt64] {
-    Spread.abstraction(spreads, conditions)
-  }
 }
 
 extension Scenario.Measure {

@@ -48,11 +48,6 @@ package protocol ProgramChecker: Checker {
   ///
   /// - Parameter programs: the nodes at the end of the run.
   func marks(_ programs: [Watched], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64]
-  /// Returns an abstract cluster state for coverage tracking, as an unordered list with one integer per component.
-  /// The result must not depend on node names.
-  func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64]
-  /// Returns the number of events between calls to `abstraction`. Use a larger interval if the call is expensive.
-  static func abstractionInterval(nodes: Int) -> Int
 }
 
 extension ProgramChecker {
@@ -62,10 +57,6 @@ extension ProgramChecker {
   package var group: GroupRecord? { nil }
   package var spreads: [Spread] { [] }
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] { [] }
-  package static func abstractionInterval(nodes: Int) -> Int { nodes }
-  package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
-    programs.map { $0.status.epoch << 32 | UInt64($0.status.tags) }
-  }
   package func healing(
     in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant,
     while shouldContinue: () -> Bool

@@ -39,23 +39,6 @@ package struct Spread: Sendable {
   }
 }
 
-extension Spread {
-  /// Summarizes the cluster's state as a few coarse numbers: how many nodes are not fully up (capped at 4), and how
-  /// far each item in `spreads` has propagated.
-  package static func abstraction(
-    _ spreads: some Sequence<Spread>, _ conditions: [ProcessState]
-  ) -> [UInt64] {
-    let nodes = conditions.count
-    let halted = conditions.count { $0 != .up }
-    return [1 << 32 | UInt64(min(halted, 4))]
-      + spreads.map { spread in
-        // 0 to 3 for quarters of the nodes, 5 for all but one, 6 for all.
-        let known = spread.knownAt.count { $0 != nil }
-        return UInt64(known == nodes ? 6 : known == nodes - 1 ? 5 : known * 4 / nodes)
-      }
-  }
-}
-
 extension Figures {
   /// Measures the time that each item took to reach all live nodes.
   ///

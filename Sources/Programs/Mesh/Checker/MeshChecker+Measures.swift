@@ -64,12 +64,4 @@ extension MeshChecker: ProgramChecker {
       item: "state", nothing: "no node was ever wrong about the state of another", everything: "which nodes are up",
       name: { spread, processes in "whether \(processes[Int(spread.number) - 1]) is up" })
   }
-
-  /// Returns the number of events between state samples. Computing the state visits every node's view of every
-  /// other node, so the interval is `nodes`².
-  package static func abstractionInterval(nodes: Int) -> Int { nodes * nodes }
-
-  package func abstraction(_ programs: [Mesh], _ conditions: [ProcessState]) -> [UInt64] {
-    Spread.abstraction(spreads, conditions)
-  }
 }

@@ -77,27 +77,4 @@ extension RaftObserver: ProgramChecker {
     }
     return reads
   }
-
-  package static func abstractionInterval(nodes: Int) -> Int { 1 }
-
-  /// Encodes the abstract state of each server: its role, how far its term lags behind the highest (0, 1 or more),
-  /// how its log compares to the leader's, its process state, and whether it lost possibly acknowledged data.
-  /// Without a leader, logs are compared to the most up-to-date log.
-  package func abstraction(_ programs: [RaftKV], _ conditions: [ProcessState]) -> [UInt64] {
-    var highest: Term = 0
-    var leader: (server: Int, term: Term)?
-    for (server, program) in programs.enumerated() {
-      highest = max(highest, program.serverStatus.term)
-      guard program.serverStatus.role == .leader, conditions[server] != .down else { continue }
-      if program.serverStatus.term > leader?.term ?? 0 { leader = (server, program.serverStatus.term) }
-    }
-    let reference = leader?.server ?? checker.safety.mostUpToDate
-    return programs.indices.map { server in
-      let log = checker.safety.relation(ofLogOf: server, to: reference).rawValue
-      guard conditions[server] != .down else { return 1 << 32 | log }
-      let serverStatus = programs[server].serverStatus
-      let role = UInt64(RaftKV.bit(of: serverStatus.role)) << 4 | min(highest - serverStatus.term, 2)
-      return role << 12 | log << 8 | UInt64(conditions[server].rawValue) << 4 | (serverStatus.isImpaired ? 1 : 0)
-    }
-  }
 }

@@ -105,7 +105,7 @@ struct ReplayTests {
 
   @Test(
     "Ctrl-C stops a long simulation with exit code 130", .timeLimit(.minutes(2)),
-    arguments: ["run", "inspect --at 2000d", "branch", "shrink", "coverage --seeds 1..2"])
+    arguments: ["run", "inspect --at 2000d", "branch", "shrink"])
   func interrupted(command: String) throws {
     try Tool.within { (directory: String) throws -> Void in
       let scenario = """
