@@ -16,10 +16,11 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
+LAB = f"{FAULTLINE}-lab"
 
 
-def faultline(*arguments, env={}, input=None):
-    command = [FAULTLINE, *map(str, arguments)]
+def faultline(*arguments, env={}, input=None, program=FAULTLINE):
+    command = [program, *map(str, arguments)]
     return subprocess.run(
         command, cwd=ROOT, env=os.environ | env, input=input, capture_output=True, text=True, timeout=900
     )

@@ -38,7 +38,7 @@ def documented(mark):
 @pytest.fixture(scope="module")
 def files(tmp_path_factory):
     out = tmp_path_factory.mktemp("monitoring")
-    assert faultline("dashboards", "--out", out).returncode == 0
+    assert faultline("export", "--dashboards", out).returncode == 0
     return out
 
 

@@ -4,7 +4,7 @@ import json
 import random
 
 import pytest
-from conftest import faultline, run, spans
+from conftest import LAB, faultline, run, spans
 from opentelemetry import baggage, trace
 from opentelemetry.baggage.propagation import W3CBaggagePropagator
 from opentelemetry.context import Context
@@ -35,9 +35,8 @@ def extracted(name, headers):
 
 def forwarded(name, cases):
     """Returns the headers that Faultline injects after extracting the given ones."""
-    done = faultline(
-        "headers", "--from", name, "--to", name, input="".join(json.dumps(case) + "\n" for case in cases)
-    )
+    lines = "".join(json.dumps(case) + "\n" for case in cases)
+    done = faultline("headers", "--from", name, "--to", name, input=lines, program=LAB)
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
 

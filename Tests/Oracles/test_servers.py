@@ -102,7 +102,7 @@ def test_server_spans_are_children_of_the_operation_and_promtool_reads_the_metri
     ],
 )
 def test_tshark_decodes_the_packets(tmp_path, path, shown, expected):
-    assert faultline("packets", path, "--out", tmp_path / "run.pcap").returncode == 0
+    assert faultline("export", path, "--pcap", tmp_path / "run.pcap").returncode == 0
     assert expected in tool("tshark", "-r", tmp_path / "run.pcap", "-Y", shown)
 
 
@@ -112,7 +112,7 @@ def test_gdb_finds_the_line_and_the_variables_of_a_crash(tmp_path):
     )
     tool("cc", "-g", "-o", tmp_path / "server", tmp_path / "server.c")
     done = faultline(
-        "dump", scenario(tmp_path, {"command": "/scenario/server"}), "--node", "n1", "--out", tmp_path / "dump"
+        "inspect", scenario(tmp_path, {"command": "/scenario/server"}), "--node", "n1", "--dump", tmp_path / "dump"
     )
     assert "read_slot" in done.stdout, done.stderr
     [core] = (tmp_path / "dump").glob("*core*")

@@ -1,84 +1,87 @@
 import ArgumentParser
 import FaultlineCommandCore
+import FaultlineEngine
 import FaultlineObservability
-import FaultlineOutcomes
-import FaultlinePrimitives
 import FaultlineRun
-import FaultlineScenarioLanguage
 import FaultlineStore
 import FaultlineSystem
 import FaultlineText
 import Foundation
 
-/// `faultline export`: exports sweep results and run telemetry as CSV or over OTLP.
+/// `faultline export`: provides telemetry, results, packets and dashboards to other tools.
 package struct ExportCommand: ParsableCommand, Sendable {
   package static let configuration = CommandConfiguration(
     commandName: "export",
-    abstract: "Send the spans and metrics of runs over OTLP, or write a sweep or a run as CSV.",
+    abstract: "Export telemetry over OTLP, results as CSV, packets as pcap, or Grafana dashboards.",
+    usage: """
+      faultline export <runs> ... --otlp <url> [<options>]
+      faultline export <sweep-or-run> --csv <dir>
+      faultline export <run-or-scenario> --pcap <file> [--seed <seed>]
+      faultline export --dashboards <dir>
+      """,
     discussion: """
       With --otlp, the exit code is 0 if the receiver accepted all data, and 74 otherwise. The requests are \
       made with curl. OTEL_EXPORTER_OTLP_HEADERS adds headers to them.
 
-      With --csv, runs.csv has a line for each seed with all of its measures. faults.csv, effects.csv, expectations.csv \
-      and marks.csv are lists. For the same seeds, these files are identical byte for byte. costs.csv contains the \
-      host-dependent values. A run directory produces metrics.csv, with one line per time series sample.
+      With --csv, runs.csv has a line for each seed with all of its measures. faults.csv, effects.csv, \
+      expectations.csv and marks.csv are lists. For the same seeds, these files are identical byte for byte. \
+      costs.csv contains the host-dependent values. A run directory produces metrics.csv, with one line per time \
+      series sample.
+
+      With --pcap, the file has every packet between two hosts at its send time, including lost packets. Read it \
+      with Wireshark or tshark.
+
+      With --dashboards, files with the same names in the directory are replaced. See docs/how-to/dashboards.md.
       """)
 
-  enum Compression: String, ExpressibleByArgument, CaseIterable { case gzip, none }
-
-  enum Encoding: String, ExpressibleByArgument, CaseIterable { case json, protobuf }
-
   @Argument(
-    help: "Run directories for --otlp, or one sweep or run directory for --csv.", completion: .directory)
-  var directories: [String]
-
-  @Option(help: ArgumentHelp("Write the CSV files to this directory.", valueName: "dir"))
-  var csv: String?
-
-  @Option(help: ArgumentHelp("Send to this OTLP receiver, such as http://127.0.0.1:4318.", valueName: "url"))
-  var otlp: String?
-
-  @Flag(help: "Shift all timestamps so that the longest run ends now. Virtual time begins in the year 2000.")
-  var shiftToNow = false
-
-  @Option(help: "Send only this type of telemetry.")
-  var only: OTLPFile.Signal?
-
-  @Option(help: ArgumentHelp("Add a header to each request; may be repeated.", valueName: "name=value"))
-  var header: [String] = []
-
-  @Option(help: "The encoding of OTLP requests. VictoriaMetrics accepts only protobuf.")
-  var encoding = Encoding.json
-
-  @Option(help: "The compression method for OTLP requests.")
-  var compression = Compression.gzip
-
-  @Option(help: ArgumentHelp("The maximum number of spans or data points in a request.", valueName: "count"))
-  var batch = 2_048
-
-  @Option(help: ArgumentHelp("The timeout for each OTLP request.", valueName: "time"))
-  var timeout = TimeSpan(argument: "10s")!
+    help: """
+      Run directories for --otlp, one sweep or run directory for --csv, or one run directory or scenario file for \
+      --pcap.
+      """,
+    completion: .directory)
+  var paths: [String] = []
 
   @Option(
-    help: ArgumentHelp("How long to retry a request after transient failures.", valueName: "time"))
-  var retryFor = TimeSpan(argument: "30s")!
+    help: ArgumentHelp(
+      "Send spans and metrics to this OTLP receiver, such as http://127.0.0.1:4318.", valueName: "url"))
+  var otlp: String?
+
+  @Option(help: ArgumentHelp("Write CSV files to this directory.", valueName: "dir"))
+  var csv: String?
+
+  @Option(
+    help: ArgumentHelp("Replay a run of real servers, and write its packets to this file.", valueName: "file"))
+  var pcap: String?
+
+  @Option(help: "With --pcap, override the scenario's random seed.")
+  var seed: UInt64?
+
+  @Option(
+    help: ArgumentHelp(
+      "Write Grafana dashboards, Prometheus rules and an Alertmanager example to this directory.", valueName: "dir")
+  )
+  var dashboards: String?
 
   @Flag(help: "Print only errors.")
   var quiet = false
 
+  @OptionGroup(title: "OTLP options") var sender: OTLPExport
+
   package init() {}
 
   package func validate() throws {
-    guard (csv == nil) != (otlp == nil) else { throw ValidationError("expected either --otlp or --csv") }
-    guard csv == nil || directories.count == 1 else {
-      throw ValidationError("--csv accepts only one sweep or one run")
+    guard [otlp, csv, pcap, dashboards].count(where: { $0 != nil }) == 1 else {
+      throw ValidationError("expected exactly one of --otlp, --csv, --pcap and --dashboards")
     }
-    guard batch >= TelemetrySource.itemsPerLine else {
-      throw ValidationError("--batch must be at least \(TelemetrySource.itemsPerLine)")
+    if otlp == nil { try reject(sender.given, "requires --otlp") }
+    if pcap == nil { try reject(["--seed": seed != nil], "requires --pcap") }
+    if paths.isEmpty { try reject(["--otlp": otlp != nil], "requires at least one run directory") }
+    if paths.count != 1 {
+      try reject(["--csv": csv != nil], "requires exactly one sweep or run directory")
+      try reject(["--pcap": pcap != nil], "requires exactly one run directory or scenario file")
     }
-    guard header.allSatisfy({ OTelEnvironment.header($0) != nil }) else {
-      throw ValidationError("--header must be name=value")
-    }
+    if let path = paths.first { try reject(["--dashboards": dashboards != nil], "takes no run; found '\(path)'") }
     if let otlp, otlp.wholeMatch(of: /https?:\/\/[^\s?#@]+/) == nil || otlp.contains(/\/v1\/(traces|metrics)/) {
       throw ValidationError(
         "--otlp must be a URL such as http://127.0.0.1:4318, without /v1/traces, a query or a password")
@@ -87,92 +90,36 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   package func run() throws { try run(over: nil) }
 
-  /// Runs the export, sending requests through `transport`, or through curl if it is nil.
+  /// Runs the export, sending OTLP requests through `transport`, or through curl if it is nil.
   package func run(over transport: OTLPExporter.Transport?) throws {
+    if let otlp { try sender.send(paths, to: otlp, over: transport, isQuiet: quiet) }
     if let csv {
-      let isRun = (try? StoredRun.file("summary.json", of: directories[0])) != nil
-      try isRun ? write(run: directories[0], to: csv) : write(sweep: directories[0], to: csv)
+      let isRun = (try? StoredRun.file("summary.json", of: paths[0])) != nil
+      try isRun ? write(run: paths[0], to: csv) : write(sweep: paths[0], to: csv)
     }
-    if let otlp { try send(to: otlp, over: transport) }
+    if let pcap { try writePackets(of: paths[0], to: pcap) }
+    if let dashboards { try writeDashboards(to: dashboards) }
   }
 
-  // MARK: OTLP
-
-  private func send(to endpoint: String, over transport: OTLPExporter.Transport?) throws {
-    var exporter = OTLPExporter(endpoint: endpoint, transport: transport) { Interruption.isRequested }
-    exporter.headers = try OTelEnvironment().headers() + header.compactMap(OTelEnvironment.header)
-    exporter.compresses = compression == .gzip
-    exporter.timeout = timeout.nanoseconds
-    exporter.retryTimeout = retryFor.nanoseconds
-    exporter.usesProtobuf = encoding == .protobuf
-    // All files are read first, so that nothing is sent if one is damaged.
-    let signals = only.map { [$0] } ?? OTLPFile.Signal.allCases
-    let files = try signals.flatMap { signal in try directories.map { try OTLPFile(signal, of: $0) } }
-    guard let end = files.map(\.end).max(), end > 0 else {
-      throw CommandError(
-        .badInput, "\(directories[0]): the run recorded no \(signals.map(\.rawValue).joined(separator: " and no "))"
-      )
-    }
-    let shift =
-      shiftToNow ? (Int64(Date().timeIntervalSince1970) - (end + 999_999_999) / 1_000_000_000) * 1_000_000_000 : 0
+  private func writePackets(of path: String, to file: String) throws {
+    let original = try Run(ofRealProgramsAt: path, seed: seed)
+    var telemetry = TelemetryPlan.off
+    telemetry.capturesPackets = true
+    try OutputFile.prepare(file)
     Interruption.listen()
-    let accepted = try signals.map { signal in
-      try send(files.filter { $0.signal == signal }, exporter, shift: shift)
-    }
-    guard !accepted.contains(false) else {
-      throw CommandError(.inputOutput, "\(endpoint): the receiver rejected some of the data")
-    }
-    guard !quiet, only != .traces else { return }
-    let from = (Instant.zero.unixNanoseconds + shift) / 1_000_000
-    let until = (end + shift + 999_999_999) / 1_000_000_000 * 1_000
-    let start = Date(timeIntervalSince1970: Double(from) / 1e3).formatted(.iso8601)
-    try Terminal.print(
-      "Virtual time begins at \(start). In Grafana, open /d/faultline-overview?from=\(from)&to=\(until)\(variables)\n"
-    )
+    let run = Run(original.scenario.withoutChecks, seed: original.seed, telemetry: telemetry)
+    let result = try run.perform { _ in !Interruption.isRequested }
+    guard !Interruption.isRequested else { throw ExitCode.interrupted }
+    try OutputFile.write(result.capture, to: file)
+    if !quiet { try Terminal.print("Wrote \(file). Read it with: tshark -r \(file)\n") }
   }
 
-  /// The query parameters for a Grafana dashboard URL. They select the first exported run and set the rate window
-  /// to three sampling intervals. Empty if the run's files cannot be read.
-  private var variables: String {
-    guard let summary = try? RunSummary(json: StoredRun.file("summary.json", of: directories[0]).bytes),
-      let scenario = try? StoredRun(path: directories[0]).scenario
-    else { return "" }
-    let interval = scenario.telemetry.interval ?? scenario.defaultSamplingInterval
-    let window = max(1, Int((3 * interval.seconds).rounded(.up)))
-    return
-      "&var-scenario=\(summary.scenario)&var-run=\(summary.seed)-\(summary.digest.prefix(8))&var-window=\(window)s"
+  private func writeDashboards(to directory: String) throws {
+    for (path, text) in MonitoringFiles.all(in: URL(fileURLWithPath: directory).standardizedFileURL.path) {
+      try OutputFile.write(text.utf8, to: "\(directory)/\(path)", createsDirectory: true)
+      if !quiet { try Terminal.print("\(directory)/\(path)\n") }
+    }
   }
-
-  /// Sends the files of one OTLP signal (traces or metrics). Returns true if the receiver accepted all the data.
-  private func send(_ files: [OTLPFile], _ exporter: OTLPExporter, shift: Int64) throws -> Bool {
-    let signal = files[0].signal
-    let total = files.reduce(0) { $0 + $1.items }
-    let line = StatusLine(isOn: !quiet)
-    var accepted = 0
-    var warnings = Set([""])
-    var status: String {
-      "The receiver accepted \(HumanFormat.count(UInt64(accepted))) of \(HumanFormat.count(UInt64(total), signal.item))."
-    }
-    func warn(_ text: String) {
-      line.clear()
-      if warnings.insert(text).inserted { Terminal.log("warning: \(text)\n") }
-    }
-    defer {
-      line.clear()
-      if !quiet || accepted < total { Terminal.log(status + "\n") }
-    }
-    for file in files {
-      try file.forEachBatch(size: batch, shift: shift) { batch in
-        let receipt = try exporter.send(batch.bytes, signal) { if !quiet { warn($0) } }
-        accepted += max(0, batch.items - receipt.rejected)
-        warn(receipt.message)
-        line.show(status)
-      }
-    }
-    return accepted == total
-  }
-
-  // MARK: CSV
 
   private func write(run directory: String, to csv: String) throws {
     let metrics = try StoredRun.file(OpenMetricsText.name, of: directory)
@@ -207,5 +154,3 @@ package struct ExportCommand: ParsableCommand, Sendable {
     }
   }
 }
-
-extension OTLPFile.Signal: ExpressibleByArgument {}

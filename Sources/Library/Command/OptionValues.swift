@@ -6,6 +6,18 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 
+/// Option names, each with whether the command line changed the option from its default.
+typealias GivenOptions = KeyValuePairs<String, Bool>
+
+extension ParsableArguments {
+  /// Throws a usage error for the first of the options that was given.
+  ///
+  /// - Parameter reason: the rest of a sentence that starts with the option's name.
+  func reject(_ options: GivenOptions, _ reason: String) throws {
+    if let option = options.first(where: \.value) { throw ValidationError("\(option.key) \(reason)") }
+  }
+}
+
 /// A positive duration argument, such as `60s` or `1m30s`.
 package struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
   package let nanoseconds: Nanoseconds
@@ -67,7 +79,7 @@ struct MeasureNames: ExpressibleByArgument {
 
   var defaultValueDescription: String { names.joined(separator: ",") }
 
-  static func isMeasure(_ name: String) -> Bool {
+  private static func isMeasure(_ name: String) -> Bool {
     let parts = name.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
     return Scenario.measures.contains { $0.name == parts[0] }
       && (parts.count == 1 || Statistic(rawValue: parts[1]) != nil)

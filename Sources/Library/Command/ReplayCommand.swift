@@ -143,42 +143,6 @@ struct ReplayCommand: AsyncParsableCommand {
   }
 }
 
-/// `faultline inspect`: shows the state of a run at a given time.
-struct InspectCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "inspect", abstract: "Show the state of every process at a given time in a run.",
-    discussion: """
-      Replays the run up to that time from its scenario and seed, because states are not stored.
-      """)
-
-  @Argument(help: "A run directory or a scenario file.", completion: .directory)
-  var path: String
-
-  @Option(
-    help: ArgumentHelp("The point to inspect: a time, such as 12.5s, or an event number.", valueName: "moment"))
-  var at: String
-
-  @Option(help: "Override the scenario's random seed.")
-  var seed: UInt64?
-
-  @Option(help: "The output format.")
-  var format: RunCommand.Format = .text
-
-  func run() throws {
-    guard let moment = Run.Moment(at) else {
-      throw ValidationError("--at must be a time such as 12.5s or an event number such as 4711; found '\(at)'")
-    }
-    let run = try Run(at: path, seed: seed)
-    Interruption.listen()
-    let inspection = try run.inspect(at: moment, while: { !Interruption.isRequested })
-    if format == .json {
-      try Terminal.write(InspectionText.json(inspection))
-    } else {
-      try Terminal.print(InspectionText.text(inspection))
-    }
-  }
-}
-
 extension Run {
   /// Loads a run from disk, with telemetry disabled.
   ///
@@ -199,6 +163,15 @@ extension Run {
     try directory.scenario.requireHostSupport(path)
     directory.warnAboutVersion()
     self.init(directory.scenario, seed: seed ?? directory.seed, telemetry: .off)
+  }
+
+  /// Loads a run like `init(at:seed:)`, and rejects it unless its nodes have simulated machines.
+  init(ofRealProgramsAt path: String, seed: UInt64?) throws {
+    try self.init(at: path, seed: seed)
+    guard scenario.cluster.program.processes?.isRealTime != false else { return }
+    throw CommandError(
+      .badInput,
+      "\(path): only real programs on virtual time have machines; use `inspect` without --dump for other programs")
   }
 }
 

@@ -3,7 +3,6 @@ import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineScenarioLanguage
 import FaultlineStore
 import FaultlineText
 import Foundation
@@ -112,70 +111,5 @@ struct MergeCommand: ParsableCommand {
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
     // A missing shard may contain a failure.
     if !summary.isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
-  }
-}
-
-/// `faultline compare`: compares two sweeps seed by seed.
-struct CompareCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "compare", abstract: "Compare two sweeps seed by seed.",
-    discussion: """
-      A seed makes the same random choices in both sweeps, so the differences are calculated for each seed. \
-      Thresholds are, for example, client_latency.p99=+5%, availability=-0.5%, recovery_time=+20ms or failures=+0. \
-      A threshold fails if the mean difference exceeds it and the 95 % interval of the difference does not include \
-      zero. 'failures' limits the number of seeds that fail only in the later sweep.
-
-      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 a directory has no results, or \
-      the sweeps have no seed in common.
-      """)
-
-  @Argument(help: "The directory of the earlier sweep.", completion: .directory)
-  var before: String
-
-  @Argument(help: "The directory of the later sweep.", completion: .directory)
-  var after: String
-
-  @Option(
-    help: ArgumentHelp("Limit how much worse a measure may get; may be repeated.", valueName: "measure=+amount"))
-  var threshold: [String] = []
-
-  @Option(help: "The output format: a text table, or one JSON object.")
-  var format: RunCommand.Format = .text
-
-  @Option(help: ArgumentHelp("Also write the comparison as an HTML report to this file.", valueName: "file"))
-  var report: String?
-
-  @Flag(help: "Also show measures without a significant change.")
-  var all = false
-
-  @Flag(help: "Print no table; the exit code gives the result.")
-  var quiet = false
-
-  func validate() throws { _ = try thresholds }
-
-  private var thresholds: [Threshold] {
-    get throws {
-      try threshold.map { text in
-        guard let threshold = Threshold(text, duration: Quantity.duration) else {
-          throw ValidationError(
-            "--threshold takes MEASURE[.STATISTIC]=+AMOUNT or -AMOUNT, such as client_latency.p99=+5%; found '\(text)'"
-          )
-        }
-        return threshold
-      }
-    }
-  }
-
-  func run() throws {
-    var comparison = try Comparison.of(try ResultSet.open(before), try ResultSet.open(after))
-    for threshold in try thresholds { comparison.gates += try threshold.gates(comparison, path: after) }
-    if let report { try OutputFile.write(ComparisonPage(comparison).bytes, to: report) }
-    if format == .json {
-      try Terminal.write(ComparisonJSON.line(comparison))
-    } else if !quiet {
-      let (style, width) = Terminal.format(of: STDOUT_FILENO)
-      try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
-    }
-    if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }
   }
 }

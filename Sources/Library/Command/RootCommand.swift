@@ -12,6 +12,8 @@ struct RootCommand: AsyncParsableCommand {
     discussion: """
       Exit codes: 0 all checks passed · 1 a violation · 2 inconclusive · 3 nondeterminism · 64 usage · \
       65 bad input · 69 toolchain missing · 70 internal error · 74 input or output failed · 130 interrupted.
+
+      For shell completion, use --generate-completion-script with bash, zsh or fish.
       """,
     version: Version.text,
     subcommands: [SecondProcessCommand.self, SweepWorkerCommand.self],
@@ -20,24 +22,17 @@ struct RootCommand: AsyncParsableCommand {
         name: "Main",
         subcommands: [
           RunCommand.self, HuntCommand.self, SweepCommand.self, CrashesCommand.self, ReportCommand.self,
-          ShrinkCommand.self,
-          CheckCommand.self,
-          InitCommand.self, DoctorCommand.self, ValidateCommand.self, ListCommand.self, SchemaCommand.self,
-          CompletionsCommand.self,
+          ShrinkCommand.self, CheckCommand.self, InitCommand.self, DoctorCommand.self, ValidateCommand.self,
+          SchemaCommand.self,
         ]),
       CommandGroup(
         name: "Investigation",
         subcommands: [
-          ReplayCommand.self, InspectCommand.self, ShellCommand.self, DumpCommand.self, PacketsCommand.self,
-          BranchCommand.self, PairCommand.self, ScoreCommand.self,
-          ResultsCommand.self,
-          CompareCommand.self, MergeCommand.self,
+          ReplayCommand.self, InspectCommand.self, ShellCommand.self, BranchCommand.self, ScoreCommand.self,
+          ResultsCommand.self, CompareCommand.self, MergeCommand.self,
         ]),
       CommandGroup(
-        name: "Observability",
-        subcommands: [
-          TracesCommand.self, ExportCommand.self, DashboardsCommand.self, AlertsCommand.self, HeadersCommand.self,
-        ]),
+        name: "Observability", subcommands: [TracesCommand.self, ExportCommand.self, AlertsCommand.self]),
     ])
 
   static func main() async {
@@ -72,7 +67,7 @@ struct RootCommand: AsyncParsableCommand {
     if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
       !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
     {
-      if ["digests", "mutants", "reference-experiments", "raft-script", "bench"].contains(word) {
+      if ["digests", "mutants", "reference-experiments", "raft-script", "headers", "bench"].contains(word) {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
       if word == "coverage" { return "'coverage' was removed; use 'sweep', which counts rare events" }

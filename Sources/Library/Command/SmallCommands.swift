@@ -7,15 +7,20 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import Foundation
 
-/// `faultline validate`: checks scenario files without running them.
+/// `faultline validate`: checks or lists scenario files without running them.
 struct ValidateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "validate", abstract: "Check scenario files without running them.")
+    commandName: "validate", abstract: "Check or list scenario files without running them.")
 
-  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
-  var paths: [String]
+  @Argument(
+    help: "Scenario files and directories. With --list, the default is the subdirectories of scenarios/.",
+    completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String] = []
 
   @OptionGroup var settings: Settings
+
+  @Flag(help: "Print a summary and the description of each scenario.")
+  var list = false
 
   @Flag(help: "Print each scenario with its default values filled in.")
   var show = false
@@ -23,38 +28,28 @@ struct ValidateCommand: ParsableCommand {
   @Flag(help: "Print nothing if all scenarios are valid.")
   var quiet = false
 
-  func run() throws {
-    let files = try ScenarioFiles.validate(paths, settings: settings.texts)
-    if !quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    for file in files where !quiet {
-      if show {
-        try Terminal.print(ScenarioWriter.yaml(file.scenario))
-      } else {
-        try Terminal.print("\(file.path): valid\n")
-      }
-    }
+  func validate() throws {
+    if list { return try reject(["--show": show, "--quiet": quiet], "cannot be used with --list") }
+    guard !paths.isEmpty else { throw ValidationError("expected scenario files or directories, or --list") }
   }
-}
-
-/// `faultline list`: lists scenarios.
-struct ListCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "list", abstract: "List scenarios with their descriptions.")
-
-  @Argument(help: "Scenario files and directories. Defaults to the subdirectories of scenarios/.")
-  var paths: [String] = []
 
   func run() throws {
-    let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.scenarioDirectories() : paths)
+    let files = try ScenarioFiles.validate(
+      paths.isEmpty ? Self.scenarioDirectories() : paths, settings: settings.texts)
+    guard !quiet else { return }
     ScenarioFiles.warnAboutSkippedEntries(in: paths)
-    for file in files {
-      let scenario = file.scenario
-      let nodes = HumanFormat.count(UInt64(scenario.cluster.nodes.count), "node")
-      let length = HumanFormat.duration(scenario.duration.count)
-      let faults = HumanFormat.count(UInt64(scenario.faults.count), "fault")
-      let facts = [scenario.cluster.program.name, nodes, length, faults].joined(separator: ", ")
-      try Terminal.print("\(file.path)  (\(facts))\n    \(scenario.description)\n")
-    }
+    for file in files { try Terminal.print(text(of: file)) }
+  }
+
+  private func text(of file: ScenarioFile) -> String {
+    let scenario = file.scenario
+    if show { return ScenarioWriter.yaml(scenario) }
+    guard list else { return "\(file.path): valid\n" }
+    let nodes = HumanFormat.count(UInt64(scenario.cluster.nodes.count), "node")
+    let length = HumanFormat.duration(scenario.duration.count)
+    let faults = HumanFormat.count(UInt64(scenario.faults.count), "fault")
+    let facts = [scenario.cluster.program.name, nodes, length, faults].joined(separator: ", ")
+    return "\(file.path)  (\(facts))\n    \(scenario.description)\n"
   }
 
   /// Returns the immediate subdirectories of `scenarios` that contain scenario files.
@@ -87,21 +82,5 @@ struct SchemaCommand: ParsableCommand {
   func run() throws {
     guard let tables else { return try Terminal.print(ScenarioSchema.json()) }
     try Terminal.print(KeyTables.refreshed(String(contentsOfFile: tables, encoding: .utf8)))
-  }
-}
-
-/// `faultline completions`: prints completion scripts for shells.
-struct CompletionsCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "completions", abstract: "Print the completion script for a shell.",
-    discussion: "For bash: source <(./faultline completions bash)")
-
-  enum Shell: String, ExpressibleByArgument, CaseIterable { case bash, zsh, fish }
-
-  @Argument(help: "The shell: bash, zsh or fish.")
-  var shell: Shell
-
-  func run() throws {
-    try Terminal.print(RootCommand.completionScript(for: CompletionShell(rawValue: shell.rawValue)!) + "\n")
   }
 }

@@ -11,7 +11,7 @@ import FaultlineIncludedPrograms
     version: Version.text,
     subcommands: [
       DigestsCommand.self, MutantsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self,
-      BenchCommand.self,
+      HeadersCommand.self, BenchCommand.self,
     ])
 
   static func main() async {

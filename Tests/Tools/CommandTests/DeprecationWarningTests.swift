@@ -28,4 +28,49 @@ import Testing
     #expect(result.errors == "warning: '\(old)' is deprecated; use '\(new)'\n")
     #expect(result.output.contains(new) && !result.output.contains(old))
   }
+
+  @Test(arguments: [
+    ("list .", "validate --list .", "'list' is deprecated; use 'validate --list'"),
+    (
+      "completions zsh", "--generate-completion-script zsh",
+      "'completions' is deprecated; use '--generate-completion-script'"
+    ),
+    ("dashboards --out=d", "export --dashboards d", "'dashboards --out' is deprecated; use 'export --dashboards'"),
+    (
+      "pair a.yaml --without cluster.nodes=1 --seeds 1..2 --out d --report t.md --quiet",
+      "compare a.yaml --baseline cluster.nodes=1 --seeds 1..2 --out d --report t.md --quiet",
+      "'pair --without' is deprecated; use 'compare --baseline'"
+    ),
+    // These two reject the scenario, because it has no real programs.
+    ("packets a.yaml --out f", "export a.yaml --pcap f", "'packets --out' is deprecated; use 'export --pcap'"),
+    (
+      "dump a.yaml --node n1 --out d", "inspect a.yaml --node n1 --dump d",
+      "'dump --out' is deprecated; use 'inspect --dump'"
+    ),
+  ])
+  func `a merged command warns and does the same as its replacement`(old: String, new: String, warning: String)
+    throws
+  {
+    func run(_ command: String) throws -> Tool.ProcessResult {
+      try Tool.within { directory in
+        let scenario = "{faultline: 1, name: a, duration: 1s, cluster: {nodes: 3}, expect: [safety]}"
+        try scenario.write(toFile: "\(directory)/a.yaml", atomically: false, encoding: .utf8)
+        return try Tool.run(command.components(separatedBy: " "), in: directory)
+      }
+    }
+    let deprecated = try run(old)
+    let current = try run(new)
+    #expect(current.status == 0 || current.errors.contains("only real programs"), "\(current.errors)")
+    #expect(deprecated.status == current.status && deprecated.output == current.output)
+    #expect(deprecated.errors == "warning: \(warning)\n" + current.errors)
+  }
+
+  @Test(arguments: [
+    ("coverage", "'coverage' was removed; use 'sweep', which counts rare events"),
+    ("headers", "'headers' is a command of `faultline-lab`, the program for maintainers"),
+  ])
+  func `a removed command says what to use`(command: String, advice: String) throws {
+    let result = try Tool.run(command, "a.yaml")
+    #expect(result.status == 64 && result.errors == "error: \(advice)\n")
+  }
 }

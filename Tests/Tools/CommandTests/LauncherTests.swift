@@ -106,7 +106,7 @@ struct LauncherTests {
   @Test("A build reports its progress without a terminal")
   func progress() throws {
     try Tool.within { (directory: String) throws -> Void in
-      let command = "BUILD_SECONDS=1 FAULTLINE_PROGRESS_INTERVAL=0.1 home/faultline list 2>&1"
+      let command = "BUILD_SECONDS=1 FAULTLINE_PROGRESS_INTERVAL=0.1 home/faultline schema 2>&1"
       #expect(try Copy(in: directory).shell(command).contains("step 3 of 7: Compiling Storage"))
     }
   }
@@ -153,15 +153,15 @@ struct LauncherTests {
     try Tool.within { (directory: String) throws -> Void in
       let copy = try Copy(in: directory)
       let first = try copy.commit().prefix(10)
-      #expect(try copy.shell("cd home && ./faultline list") == "\(first) ./faultline list")
+      #expect(try copy.shell("cd home && ./faultline schema") == "\(first) ./faultline schema")
       try copy.write("two", to: "home/Sources/a.swift")
-      #expect(try copy.shell("home/faultline list") == "\(first).modified home/faultline list")
+      #expect(try copy.shell("home/faultline schema") == "\(first).modified home/faultline schema")
       let second = try copy.commit().prefix(10)
-      #expect(try copy.shell("home/faultline list") == "\(second) home/faultline list")
+      #expect(try copy.shell("home/faultline schema") == "\(second) home/faultline schema")
       // A commit that does not change the sources does not cause a build.
       try copy.write("text", to: "home/README.md")
       _ = try copy.commit()
-      #expect(try copy.shell("home/faultline list") == "\(second) home/faultline list")
+      #expect(try copy.shell("home/faultline schema") == "\(second) home/faultline schema")
       #expect(copy.builds == 3)
     }
   }

@@ -28,22 +28,56 @@ struct OtherCommandTests {
     #expect((schema["properties"] as? [String: Any])?["cluster"] != nil)
   }
 
-  @Test("`list` names the scenarios, and exits with 65 if there are none", .slow)
+  @Test("`validate --list` names the scenarios, and exits with 65 if there are none", .slow)
   func list() throws {
-    let result = try Tool.run("list", in: Tool.root)
+    let result = try Tool.run("validate", "--list", in: Tool.root)
     #expect(result.status == 0)
     #expect(result.output.contains("scenarios/raft/leader-crash.yaml"))
     #expect(result.output.contains("scenarios/gossip/spread.yaml"))
     try Tool.within { (directory: String) throws -> Void in
-      #expect(try Tool.run("list", in: directory).status == 65)
+      #expect(try Tool.run("validate", "--list", in: directory).status == 65)
     }
   }
 
   @Test("Completions are printed for each supported shell", arguments: ["bash", "zsh", "fish"])
   func completions(shell: String) throws {
-    let result = try Tool.run("completions", shell)
+    let result = try Tool.run("--generate-completion-script", shell)
     #expect(result.status == 0)
     #expect(result.output.contains("faultline") && result.output.contains("validate"))
+  }
+
+  @Test("`inspect` shows the end of the run by default")
+  func inspectEnd() throws {
+    let result = try Tool.run("inspect", Tool.leaderCrash)
+    #expect(result.status == 0 && result.output.hasPrefix("20"), "\(result.text)")
+    #expect(try result.output == Tool.run("inspect", Tool.leaderCrash, "--at", "1000s").output)
+  }
+
+  @Test(
+    "Options that do not fit a command's mode are rejected with one error",
+    arguments: [
+      ("compare a", "expected the directories of two sweeps, or scenarios and --baseline"),
+      ("compare a b --seeds 1..2", "--seeds requires --baseline"),
+      ("compare a --baseline k=v --seeds 1..2", "--baseline requires --seeds and --out"),
+      ("compare a --baseline k=v --seeds 1..2 --out d --all", "--all cannot be used with --baseline"),
+      ("validate", "expected scenario files or directories, or --list"),
+      ("validate --list --show", "--show cannot be used with --list"),
+      ("inspect a --node n1", "--node requires --dump"),
+      ("inspect a --dump d", "--dump requires --node"),
+      ("inspect a --node n1 --dump d --format json", "--format cannot be used with --dump"),
+      ("export a", "expected exactly one of --otlp, --csv, --pcap and --dashboards"),
+      ("export a --csv d --pcap f", "expected exactly one of --otlp, --csv, --pcap and --dashboards"),
+      ("export a --csv d --shift-to-now", "--shift-to-now requires --otlp"),
+      ("export a --csv d --seed 1", "--seed requires --pcap"),
+      ("export --otlp http://localhost", "--otlp requires at least one run directory"),
+      ("export a b --csv d", "--csv requires exactly one sweep or run directory"),
+      ("export --pcap f", "--pcap requires exactly one run directory or scenario file"),
+      ("export a --dashboards d", "--dashboards takes no run; found 'a'"),
+    ])
+  func modes(command: String, message: String) throws {
+    let result = try Tool.run(command.components(separatedBy: " "))
+    #expect(result.status == 64)
+    #expect(result.errors.hasPrefix("Error: \(message)\n"), "\(result.errors)")
   }
 
   @Test("`--version` and `--help` print text and exit with 0")

@@ -1,6 +1,6 @@
 import FaultlineProcesses
 
-/// Collects the state of a host at each crash, for `faultline dump`.
+/// Collects the state of a host at each crash, for `faultline inspect --dump`.
 struct CrashDump {
   /// The directory into which the host's disk is copied at each crash, or nil to make no copies.
   var directory: String?

@@ -1,7 +1,8 @@
 import FaultlineTelemetry
 import FaultlineText
 
-/// A built-in Prometheus alerting rule written by `faultline dashboards`, with its recording rule and test cases.
+/// A built-in Prometheus alerting rule written by `faultline export --dashboards`, with its recording rule and
+/// test cases.
 /// Query time windows are short because most scenarios last less than a minute.
 struct BuiltInAlert {
   /// A Prometheus recording rule that computes the input value of an alert. It produces one time series per run.

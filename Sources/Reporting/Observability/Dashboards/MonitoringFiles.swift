@@ -1,6 +1,6 @@
 import FaultlineLanguage
 
-/// The files that `faultline dashboards` writes for Grafana, Prometheus and Alertmanager.
+/// The files that `faultline export --dashboards` writes for Grafana, Prometheus and Alertmanager.
 package enum MonitoringFiles {
   /// Returns the relative path and contents of each file.
   ///

@@ -70,7 +70,7 @@ struct RefusalTests {
       ["run", "--wat", "x.yaml"],
       ["run", "--format", "xml", "x.yaml"], ["run", "--jobs", "0", "x.yaml"],
       ["run", "--set", "novalue", "x.yaml"],
-      ["completions", "tcsh"], ["nonsense"],
+      ["--generate-completion-script", "tcsh"], ["nonsense"],
     ])
   func usage(arguments: [String]) throws {
     let process = Process()

@@ -37,7 +37,7 @@ struct ShellTests {
 
   @Test("A dump has stack traces and the disk contents before and after the power loss")
   func dump() throws {
-    let result = try workspace.faultline("dump", "run.yaml", "--node", "n1", "--at", "7s", "--out", "dump")
+    let result = try workspace.faultline("inspect", "run.yaml", "--node", "n1", "--at", "7s", "--dump", "dump")
     #expect(result.status == 0 && result.output.contains("nanosleep"), "\(result.text)")
     #expect(try workspace.file("disk-before-crash/data/count") == "1\n2\n3\n4\n5\n")
     #expect(

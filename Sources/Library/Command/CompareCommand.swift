@@ -1,0 +1,219 @@
+import ArgumentParser
+import FaultlineCommandCore
+import FaultlineOutcomes
+import FaultlineScenarioLanguage
+import FaultlineStore
+import FaultlineSystem
+import Foundation
+
+/// `faultline compare`: compares two stored sweeps, or scenarios and their baseline, seed by seed.
+struct CompareCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "compare",
+    abstract: "Compare two sweeps seed by seed, or measure the effect of a setting.",
+    usage: """
+      faultline compare <before> <after> [<options>]
+      faultline compare <scenarios> ... --baseline <key=value> --seeds <A..B> --out <dir> [<options>]
+      """,
+    discussion: """
+      A seed makes the same random choices in both sweeps, so the differences are calculated for each seed, with \
+      95 % intervals. The p-values are adjusted for multiple comparisons (Holm).
+
+      Thresholds are, for example, client_latency.p99=+5%, availability=-0.5%, recovery_time=+20ms or failures=+0. \
+      A threshold fails if the mean difference exceeds it and the 95 % interval of the difference does not include \
+      zero. 'failures' limits the number of seeds that fail only in the later sweep.
+
+      With --baseline, the command first sweeps every scenario twice: as written into DIR/with, and with the \
+      baseline setting into DIR/without. The same command resumes an interrupted sweep.
+
+      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 there are no results, no \
+      scenarios or no common seeds · 70 with --baseline, a seed crashed, hung or ran out of memory · 130 interrupted.
+      """)
+
+  @Argument(
+    help: "The directories of the earlier and the later sweep. With --baseline, scenario files and directories.",
+    completion: .file())
+  var paths: [String]
+
+  @Option(
+    help: ArgumentHelp(
+      """
+      Also write the comparison to this file as an HTML report. With --baseline, update the table in this Markdown \
+      file instead of printing it; a file without table markers is overwritten.
+      """,
+      valueName: "file"))
+  var report: String?
+
+  @Flag(help: "Print only errors, without progress or a table.")
+  var quiet = false
+
+  @OptionGroup(title: "Options for two stored sweeps") var stored: StoredComparison
+
+  @OptionGroup(title: "Options for measuring a setting") var experiment: BaselineComparison
+
+  func validate() throws {
+    guard experiment.baseline == nil else { return try reject(stored.given, "cannot be used with --baseline") }
+    try reject(experiment.given, "requires --baseline")
+    guard paths.count == 2 else {
+      throw ValidationError("expected the directories of two sweeps, or scenarios and --baseline")
+    }
+  }
+
+  func run() throws {
+    if let plan = try experiment.plan() {
+      try experiment.run(plan, paths: paths, report: report, isQuiet: quiet)
+    } else {
+      try stored.run(before: paths[0], after: paths[1], report: report, isQuiet: quiet)
+    }
+  }
+}
+
+/// The mode of `compare` that reads two finished sweeps.
+struct StoredComparison: ParsableArguments {
+  @Option(
+    help: ArgumentHelp("Limit how much worse a measure may get; may be repeated.", valueName: "measure=+amount"))
+  var threshold: [String] = []
+
+  @Option(help: "The output format: a text table, or one JSON object.")
+  var format: RunCommand.Format = .text
+
+  @Flag(help: "Also show measures without a significant change.")
+  var all = false
+
+  var given: GivenOptions { ["--threshold": !threshold.isEmpty, "--format": format != .text, "--all": all] }
+
+  func validate() throws { _ = try thresholds }
+
+  private var thresholds: [Threshold] {
+    get throws {
+      try threshold.map { text in
+        guard let threshold = Threshold(text, duration: Quantity.duration) else {
+          throw ValidationError(
+            "--threshold takes MEASURE[.STATISTIC]=+AMOUNT or -AMOUNT, such as client_latency.p99=+5%; found '\(text)'"
+          )
+        }
+        return threshold
+      }
+    }
+  }
+
+  func run(before: String, after: String, report: String?, isQuiet: Bool) throws {
+    var comparison = try Comparison.of(try ResultSet.open(before), try ResultSet.open(after))
+    for threshold in try thresholds { comparison.gates += try threshold.gates(comparison, path: after) }
+    if let report { try OutputFile.write(ComparisonPage(comparison).bytes, to: report) }
+    if format == .json {
+      try Terminal.write(ComparisonJSON.line(comparison))
+    } else if !isQuiet {
+      let (style, width) = Terminal.format(of: STDOUT_FILENO)
+      try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
+    }
+    if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }
+  }
+}
+
+/// The mode of `compare` that sweeps scenarios as written and with a baseline setting.
+struct BaselineComparison: ParsableArguments {
+  /// The options that this mode cannot do without.
+  struct Plan {
+    let baseline: String
+    let seeds: SeedRange
+    let out: String
+  }
+
+  private static let defaultMeasures = MeasureNames(argument: "availability")!
+  private static let defaultTimeout = TimeSpan(argument: "60s")!
+  private static let workerMemoryBytes: UInt64 = 4 << 30
+
+  @Option(
+    help: ArgumentHelp(
+      "The setting that turns a scenario into its baseline, such as cluster.mesh.healing=off.",
+      valueName: "key=value"))
+  var baseline: String?
+
+  @Option(help: ArgumentHelp("Run the seeds from A to B.", valueName: "A..B"))
+  var seeds: SeedRange?
+
+  @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
+  var out: String?
+
+  @Option(
+    help: ArgumentHelp("The measures to compare, such as availability,client_latency.p99.", valueName: "names"))
+  var measures = Self.defaultMeasures
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: ArgumentHelp("Wall-clock timeout for each run.", valueName: "duration"))
+  var timeout = Self.defaultTimeout
+
+  @Option(help: "Number of worker processes; by default one for each core.")
+  var jobs: Int?
+
+  var given: GivenOptions {
+    [
+      "--seeds": seeds != nil, "--out": out != nil, "--measures": measures.names != Self.defaultMeasures.names,
+      "--set": !settings.texts.isEmpty, "--timeout": timeout != Self.defaultTimeout, "--jobs": jobs != nil,
+    ]
+  }
+
+  func validate() throws {
+    try Jobs.check(jobs)
+    _ = try plan()
+  }
+
+  /// Returns nil without `--baseline`.
+  func plan() throws -> Plan? {
+    guard let baseline else { return nil }
+    guard (try? ScenarioFiles.settings([baseline])) != nil else {
+      throw ValidationError("--baseline takes KEY=VALUE, such as cluster.mesh.healing=off; found '\(baseline)'")
+    }
+    guard let seeds, let out else { throw ValidationError("--baseline requires --seeds and --out") }
+    return Plan(baseline: baseline, seeds: seeds, out: out)
+  }
+
+  func run(_ plan: Plan, paths: [String], report: String?, isQuiet: Bool) throws {
+    if let report { try OutputFile.prepare(report, createsDirectory: false) }
+    let (baseline, unchanged) = try sweep(plan, paths: paths, report: report, isQuiet: isQuiet)
+    let table = try PairedTable(
+      without: baseline, with: unchanged, measures: measures.names,
+      command: command(plan, paths: paths, report: report))
+    if let report {
+      let page = FileManager.default.contents(atPath: report).map { String(decoding: $0, as: UTF8.self) }
+      try OutputFile.write(table.page(in: page).utf8, to: report)
+    } else if !isQuiet {
+      try Terminal.print(table.page(in: nil))
+    }
+    for results in [baseline, unchanged] where try results.summary().exitCode == ExitCode.internalError.rawValue {
+      throw ExitCode.internalError
+    }
+  }
+
+  /// Runs or resumes both sweeps.
+  private func sweep(_ plan: Plan, paths: [String], report: String?, isQuiet: Bool) throws -> (
+    baseline: ResultSet, unchanged: ResultSet
+  ) {
+    // Both grids are read first, so that nothing runs if one is invalid.
+    let baseline = try SweepGrid.read(paths, settings: settings.texts + [plan.baseline], seeds: plan.seeds.seeds)
+    let unchanged = try SweepGrid.read(paths, settings: settings.texts, seeds: plan.seeds.seeds)
+    Interruption.listen()
+    func results(of grid: SweepGrid, in name: String) throws -> ResultSet {
+      let sweep = Sweep(
+        grid: grid, directory: plan.out + "/" + name, shard: .whole, retries: false, timeout: timeout,
+        memory: Self.workerMemoryBytes, budget: nil, failsFast: false, workers: Jobs.count(jobs), isQuiet: isQuiet,
+        reports: report.map { [$0] } ?? [])
+      let end = try sweep.run()
+      if end.stop == .interrupted { throw ExitCode.interrupted }
+      return end.results
+    }
+    return try (results(of: baseline, in: "without"), results(of: unchanged, in: "with"))
+  }
+
+  /// The command line that regenerates the comparison table.
+  private func command(_ plan: Plan, paths: [String], report: String?) -> String {
+    var arguments = ["./faultline", "compare"] + paths
+    arguments += ["--baseline", plan.baseline, "--seeds", plan.seeds.defaultValueDescription]
+    arguments += settings.texts.flatMap { ["--set", $0] }
+    arguments += ["--measures", measures.defaultValueDescription, "--out", plan.out]
+    if let report { arguments += ["--report", report] }
+    return Invocation.shell(arguments)
+  }
+}
