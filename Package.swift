@@ -42,8 +42,7 @@ func name(of path: String) -> String {
 /// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
 let unoptimized = [
   "Reporting/Artifacts", "Reporting/Console", "Library/CommandCore", "Library/Command",
-  "Tools/Transcripts",
-  "Tools/Mutants", "Tools/ReferenceExperiments",
+  "Checking/HistoryChecking", "Tools/Transcripts", "Tools/Mutants", "Tools/ReferenceExperiments",
 ]
 
 /// The modules that do the work of each simulated event. `./faultline pgo` records how often their branches are taken.
@@ -169,6 +168,7 @@ let simulation: [Target] = [
 
 let checking: [Target] = [
   target("Checking/RaftChecking", "Raft RaftHosting Groups"),
+  target("Checking/HistoryChecking", "Compression Outcomes Workloads"),
   .systemLibrary(name: module("CMalloc"), path: "Sources/Checking/CMalloc"),
   target("Checking/Run", "Kernel Histories ScenarioLanguage Compression CMalloc"),
 ]
@@ -194,7 +194,7 @@ let reporting: [Target] = [
   .target(name: module("CPage"), path: "Sources/Reporting/CPage"),
   target("Reporting/HTML", "Text CPage", exclude: ["Page"]),
   target("Reporting/Statistics", "Outcomes"),
-  target("Reporting/Observability", "Run Text Statistics"),
+  target("Reporting/Observability", "Run Text Statistics Artifacts"),
   .target(
     name: module("CCommit"), path: "Sources/Reporting/CCommit",
     cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
@@ -232,7 +232,8 @@ let library: [Target] = [
   target("Library/Testing", "Faultline"),
   target("Library/CommandCore", "Artifacts Console", [arguments]),
   target(
-    "Library/Command", "CommandCore Faultline Search Policies Processes Observability Recordings Store",
+    "Library/Command",
+    "CommandCore Faultline Search Policies Processes Observability Recordings Store HistoryChecking",
     [arguments]),
 ]
 
@@ -246,7 +247,7 @@ let tools: [Target] = [
   executable("LiveCommand", "Command IncludedPrograms Live"),
   target("Tools/Transcripts", "Primitives Raft"),
   target("Tools/ReferenceExperiments", "RaftKVProgram Search Statistics"),
-  target("Tools/Mutants", "Run Statistics"),
+  target("Tools/Mutants", "Run Statistics HTML"),
   // The benchmarks compile their references when they run.
   executable(
     "Lab", "Command IncludedPrograms Transcripts ReferenceExperiments Mutants", exclude: ["Benchmarks/Reference"]),

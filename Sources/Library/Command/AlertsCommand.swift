@@ -1,15 +1,12 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
-import FaultlineEngine
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
-import FaultlineTelemetry
 import FaultlineText
 
 /// `faultline alerts`: tests alerting rules against simulated incidents.
@@ -66,7 +63,7 @@ struct AlertsCommand: AsyncParsableCommand {
     Interruption.listen()
     let engine = try RuleEngine(path: rules, shortenedBy: shorten ?? 1) { Interruption.isRequested }
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
-    for file in files { _ = try interval(of: file) }
+    for file in files { _ = try rehearsal(of: file) }
     let runs = PlannedRun.all(files, seed: nil, seeds: seeds)
     let store = out.map(RunStore.init)
     let runsPerFile = runs.count / files.count
@@ -89,55 +86,27 @@ struct AlertsCommand: AsyncParsableCommand {
     if !report.isConclusive { throw ExitCode(Verdict.inconclusive.exitCode) }
   }
 
-  private func interval(of file: ScenarioFile) throws -> Nanoseconds {
-    let scenario = file.scenario
-    guard let shorten else { return scenario.telemetry.interval ?? scenario.defaultSamplingInterval }
-    let interval = Nanoseconds.milliseconds(
-      max(1, (scenario.telemetry.interval ?? .seconds(30)).count / 1_000_000 / shorten))
-    let samples = scenario.duration.count / interval.count
-    let maxSampleCount = TelemetrySettings.maxSamples(nodes: scenario.cluster.nodes.count)
-    guard samples <= maxSampleCount else {
-      throw CommandError(
-        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(maxSampleCount)"
-      )
-    }
-    return interval
+  private func rehearsal(of file: ScenarioFile) throws -> Rehearsal {
+    try Rehearsal(file.scenario, path: file.path, shortenedBy: shorten)
   }
 
   private func rehearse(_ planned: PlannedRun, _ engine: RuleEngine, _ store: RunStore?, _ display: ProgressDisplay)
     throws -> RehearsedRun
   {
-    var scenario = planned.file.scenario
-    // The rules must see the whole incident, even if it violates an invariant.
-    scenario.onViolation = .continue
-    let interval = try interval(of: planned.file)
-    scenario.telemetry.interval = interval
-    func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
-      let run = Run(scenario, seed: planned.seed, telemetry: TelemetryPlan(scenario, spans: spans))
-      let result = try run.perform(rendersReport: spans, progress: display.follow(scenario))
-      return (result, try engine.evaluate(result.telemetry, every: interval))
-    }
     let start = ContinuousClock.now
-    let (result, evaluation) = try evaluate(scenario, spans: store != nil)
-    if let store {
-      let summary = result.summary(
-        version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
-      let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
-      let directory = try store.keep(
-        result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [alerts]
-      ) {
-        !Interruption.isRequested
+    let keep = store.map { store in
+      { (result: RunResult, alerts: [FiringAlert]) throws in
+        let summary = result.summary(
+          version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
+        let file = RunStore.File(FiringAlert.file, JSONText.document(alerts, .indented))
+        let directory = try store.keep(
+          result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [file],
+          while: { !Interruption.isRequested })
+        display.clear()
+        if !quiet { Terminal.log("\(HTMLReportFile.attachment(in: directory))\n") }
       }
-      display.clear()
-      if !quiet { Terminal.log("\(HTMLReportFile.attachment(in: directory))\n") }
     }
     defer { display.finishRun() }
-    return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {
-      omitted in
-      var other = scenario
-      other.faults = scenario.faults.indices.filter { !omitted.contains($0) }.map { scenario.faults[$0] }
-      if other.faults.isEmpty { other.heals = .all }
-      return try evaluate(other, spans: false).1
-    }
+    return try rehearsal(of: planned.file).perform(seed: planned.seed, engine, progress: display.follow, keep: keep)
   }
 }

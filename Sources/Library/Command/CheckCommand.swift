@@ -2,6 +2,7 @@ import ArgumentParser
 import FaultlineCommandCore
 import FaultlineHTML
 import FaultlineHistories
+import FaultlineHistoryChecking
 import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
@@ -100,7 +101,7 @@ struct CheckCommand: ParsableCommand {
         codes.insert(.badInput)
       } catch let error as HistoryFile.Unreadable {
         Terminal.logError("\(path): \(error.reason)")
-        codes.insert(ExitCode(error.code.rawValue))
+        codes.insert(error.cause == .badInput ? .badInput : .inputOutput)
       }
     }
     if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "report") }

@@ -47,7 +47,7 @@ struct DoctorCommand: ParsableCommand {
       ("overlayfs", "images", overlay, isolated == nil ? "Run: sudo modprobe overlay" : above),
       (
         "two runs of a small scenario", "deterministic results",
-        overlay == nil ? SelfTest.problem() : "the self-test cannot start",
+        overlay == nil ? SelfTest.problem(executable: Invocation.executable.path) : "the self-test cannot start",
         overlay == nil ? inContainer : above
       ),
     ]

@@ -130,27 +130,12 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   private func write(sweep directory: String, to csv: String) throws {
     let results = try ResultSet.open(directory)
-    var handles: [String: FileHandle] = [:]
-    func partial(_ name: String) -> String { "\(csv)/.\(name).partial" }
-    // Write to temporary files, and rename them only when all are complete.
-    defer { for name in handles.keys { try? FileManager.default.removeItem(atPath: partial(name)) } }
-    do {
-      try ConfinedPath(csv).createDirectory()
-    } catch {
-      throw CommandError(.inputOutput, "\(csv): cannot create the directory: \(error)")
-    }
+    let files = try StagedFiles(in: csv)
     try results.export { name, bytes throws(ResultError) in
-      do {
-        if handles[name] == nil {
-          handles[name] = try ConfinedPath(partial(name)).open(O_WRONLY | O_CREAT | O_TRUNC)
-        }
-        try handles[name]?.write(contentsOf: Data(bytes))
-      } catch {
+      do { try files.append(bytes, to: name) } catch {
         throw ResultError.inputOutput(path: "\(csv)/\(name)", "cannot write the file")
       }
     }
-    for name in handles.keys.sorted() where rename(partial(name), "\(csv)/\(name)") != 0 {
-      throw CommandError(.inputOutput, "\(csv)/\(name): cannot write the file")
-    }
+    try files.commit()
   }
 }

@@ -117,7 +117,8 @@ struct OTLPExport: ParsableArguments, Sendable {
     var accepted = 0
     var warnings = Set([""])
     var status: String {
-      "The receiver accepted \(HumanFormat.count(UInt64(accepted))) of \(HumanFormat.count(UInt64(total), signal.item))."
+      let all = HumanFormat.count(UInt64(total), signal.item)
+      return "The receiver accepted \(HumanFormat.count(UInt64(accepted))) of \(all)."
     }
     func warn(_ text: String) {
       line.clear()

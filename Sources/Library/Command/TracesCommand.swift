@@ -8,8 +8,8 @@ struct TracesCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "traces", abstract: "Print traces of a run.",
     discussion: """
-      Without a filter, it prints the violations and the traces that they link to, or the longest traces if there is no \
-      violation. With filters, it prints the traces with a matching span, longest span first.
+      Without a filter, it prints the violations and the traces that they link to, or the longest traces if there \
+      is no violation. With filters, it prints the traces with a matching span, longest span first.
       """)
 
   @Argument(help: "A run directory.", completion: .directory)

@@ -9,8 +9,8 @@ struct HeadersCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "headers", abstract: "Convert trace headers from one format to another.",
     discussion: """
-      Reads a JSON object of headers from each line of standard input, extracts the context, and prints the headers that \
-      would be propagated. Malformed headers are dropped, as their specifications require.
+      Reads a JSON object of headers from each line of standard input, extracts the context, and prints the \
+      headers that would be propagated. Malformed headers are dropped, as their specifications require.
       """)
 
   @Option(parsing: .upToNextOption, help: "The header formats from which to read the trace context.")

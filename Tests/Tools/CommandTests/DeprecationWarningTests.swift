@@ -53,7 +53,8 @@ import Testing
   {
     func run(_ command: String) throws -> Tool.ProcessResult {
       try Tool.within { directory in
-        let scenario = "{faultline: 1, name: a, duration: 1s, cluster: {nodes: 3}, expect: [safety]}"
+        let scenario =
+          "{faultline: 1, name: a, duration: 1s, cluster: {nodes: 3}, expect: [{measure: elections, at_most: 9}]}"
         try scenario.write(toFile: "\(directory)/a.yaml", atomically: false, encoding: .utf8)
         return try Tool.run(command.components(separatedBy: " "), in: directory)
       }

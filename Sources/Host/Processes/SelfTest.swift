@@ -1,11 +1,9 @@
-import FaultlineCommandCore
-import FaultlineProcesses
 import FaultlineSystem
 import Foundation
 
 /// The scenario that `doctor` runs twice: two containers execute a script from a read-only volume and exchange
 /// files through a shared volume.
-enum SelfTest {
+package enum SelfTest {
   private static let programs = ["/bin/sh", "/bin/sleep"]
 
   private static let compose = """
@@ -29,15 +27,17 @@ enum SelfTest {
     """
 
   /// Runs the self-test scenario twice. Returns an error message, or nil if both runs pass with the same digest.
-  static func problem() -> String? {
-    let temporary = FaultlineProcesses.ScratchDirectory()
+  ///
+  /// - Parameter executable: the path of the `faultline` executable.
+  package static func problem(executable: String) -> String? {
+    let temporary = ScratchDirectory()
     defer { extendLifetime(temporary) }
     let directory = temporary.temporaryDirectory(for: "doctor")
     do {
       try writeProject(to: directory)
       let command = #"cd "$1" && exec "$0" run compose.yaml --twice --no-report"#
       let run = try ChildProcess(
-        ["/bin/sh", "-c", command, Invocation.executable.path, directory], errors: .output,
+        ["/bin/sh", "-c", command, executable, directory], errors: .output,
         environment: ["FAULTLINE_CACHE": "\(directory)/cache", "NO_COLOR": "1"])
       let output = run.rest().split(separator: "\n").map { "\n      \($0)" }.joined()
       return run.wait().status == 0 ? nil : "the self-test failed with this output:\(output)"

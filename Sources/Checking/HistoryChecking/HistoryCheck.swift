@@ -1,102 +1,19 @@
-import ArgumentParser
-import FaultlineCompression
 import FaultlineHistories
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineWorkloads
-import Foundation
-
-/// The model or workload against which a history file is checked.
-enum HistorySubject {
-  case store(Linearizability.Model)
-  case transactions
-  case workload(any Workload)
-
-  private static let workloads = AnyWorkload.all.filter { !($0 is Register || $0 is RandomTransactions) }
-  private static let transactionNames = ["list-append", "rw-register"]
-  /// Maps Jepsen and Maelstrom workload names to Faultline's.
-  private static let aliases = [
-    "mutex": "lock", "fenced-mutex": "fenced-lock", "lin-kv": "kv", "txn-list-append": "list-append",
-    "txn-rw-register": "rw-register",
-  ]
-
-  static let names =
-    Linearizability.Model.allCases.map(\.rawValue) + transactionNames + workloads.map { $0.name } + ["mutex"]
-
-  init?(named name: String) {
-    let name = Self.aliases[name] ?? name
-    if let model = Linearizability.Model(rawValue: name) {
-      self = .store(model)
-    } else if let workload = Self.workloads.first(where: { $0.name == name }) {
-      self = .workload(workload)
-    } else if Self.transactionNames.contains(name) {
-      self = .transactions
-    } else {
-      return nil
-    }
-  }
-
-  /// Infers the model or workload from the first operations of the history. Returns nil if they are ambiguous.
-  init?(guessedFrom reader: HistoryReader) throws(HistoryError) {
-    let sample = try reader.sample()
-    let signs: KeyValuePairs = [
-      "transfer": "bank", "acquire": "lock", "enqueue": "queue", "generate": "unique-ids", "poll": "kafka",
-      "send": "kafka",
-      "echo": "echo", "watch": "watch", "broadcast": "broadcast", "txn": "list-append",
-    ]
-    let functions = Set(
-      sample.map { $0.function.isEmpty && $0.value.list?.first?.list != nil ? "txn" : $0.function })
-    guard let name = signs.first(where: { functions.contains($0.key) })?.value ?? (reader.isJSONLines ? "kv" : nil)
-    else { return nil }
-    self.init(named: name)
-  }
-
-  /// The names of the consistency guarantees that can be checked. For stores and transactions, the first is the
-  /// default.
-  var guarantees: [String] {
-    switch self {
-    case .store: ["linearizable"] + SessionGuarantee.allCases.map(\.rawValue)
-    case .transactions: IsolationModel.all.reversed().map(\.name)
-    case .workload(let workload): workload is FullSet ? ["linearizable"] : []
-    }
-  }
-
-  var description: String {
-    switch self {
-    case .store: "a store"
-    case .transactions: "transactions"
-    case .workload(let workload): "the workload \(workload.name)"
-    }
-  }
-
-  mutating func adjust(total: Int64?, allowsNegativeBalances: Bool, isLinearizable: Bool) {
-    if case .workload(var bank as Bank) = self {
-      bank.total = total
-      bank.allowsNegativeBalances = allowsNegativeBalances
-      self = .workload(bank)
-    } else if case .workload(var set as FullSet) = self {
-      set.allowsStaleReads = !isLinearizable
-      self = .workload(set)
-    }
-  }
-
-  var isBank: Bool {
-    guard case .workload(let workload) = self else { return false }
-    return workload is Bank
-  }
-}
 
 /// Parses a client history and checks it against a consistency model or a workload's invariants.
-struct HistoryCheck {
-  struct Result {
+package struct HistoryCheck {
+  package struct Result {
     /// The outcome of the check. Its `detail` holds the complete message.
-    let finding: Finding
-    let operations: Int
-    var proofs: [Proof] = []
-    var explanation: LinearizabilityExplanation?
+    package let finding: Finding
+    package let operations: Int
+    package var proofs: [Proof] = []
+    package var explanation: LinearizabilityExplanation?
     /// The names of the weakest isolation models that the history violates.
-    var ruledOut: [String] = []
+    package var ruledOut: [String] = []
 
     init(_ name: String, _ outcome: Finding.Outcome, _ detail: String, operations: Int) {
       finding = Finding(name: name, outcome: outcome, detail: detail)
@@ -104,12 +21,20 @@ struct HistoryCheck {
     }
   }
 
-  let reader: HistoryReader
-  let budget: Int
-  /// A progress callback that receives the percentage of operations checked for linearizability so far.
-  let progress: (Int) -> Void
+  private let reader: HistoryReader
+  private let budget: Int
+  private let progress: (Int) -> Void
 
-  func results(_ subject: HistorySubject, _ guarantees: [String], initial: Value) throws(HistoryError) -> [Result] {
+  /// - Parameter progress: receives the percentage of operations checked for linearizability so far.
+  package init(reader: HistoryReader, budget: Int, progress: @escaping (Int) -> Void) {
+    self.reader = reader
+    self.budget = budget
+    self.progress = progress
+  }
+
+  package func results(_ subject: HistorySubject, _ guarantees: [String], initial: Value) throws(HistoryError)
+    -> [Result]
+  {
     let names = guarantees.isEmpty ? Array(subject.guarantees.prefix(1)) : guarantees
     switch subject {
     case .workload(let workload): return [Self.result(of: workload, try History(reader, workload.vocabulary))]
@@ -222,63 +147,4 @@ struct HistoryCheck {
     return readsAndSwaps.contains { $0.outcome == .ok }
       ? "every read has a guarantee weaker than linearizability" : "no read succeeded, so no response can be wrong"
   }
-}
-
-/// The text of a history from a file, a pipe or standard input, after decoding gzip and Jepsen's binary formats.
-/// `bytes` is valid for the lifetime of the object.
-final class HistoryFile {
-  struct Unreadable: Error {
-    let code: ExitCode
-    let reason: String
-  }
-
-  private var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
-  private var isMapped = false
-  var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(memory.bindMemory(to: UInt8.self)) }
-
-  init(_ path: String) throws(Unreadable) {
-    let isInput = path == "-" || path == "/dev/stdin"
-    let descriptor = isInput ? STDIN_FILENO : open(path, O_RDONLY)
-    guard descriptor >= 0 || errno != ENOENT else {
-      throw Unreadable(code: .badInput, reason: "there is no such file")
-    }
-    let unreadable = Unreadable(code: .inputOutput, reason: "cannot read the history file")
-    guard descriptor >= 0 else { throw unreadable }
-    let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: !isInput)
-    var status = stat()
-    if !isInput, fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
-      let start = mmap(nil, Int(status.st_size), PROT_READ, MAP_PRIVATE, descriptor, 0), start != MAP_FAILED
-    {
-      memory = UnsafeMutableRawBufferPointer(start: start, count: Int(status.st_size))
-      isMapped = true
-    } else {
-      do { keep(try handle.readToEnd() ?? Data()) } catch { throw unreadable }
-    }
-    withExtendedLifetime(handle) {}
-    if bytes.starts(with: Gzip.magic) {
-      guard let plain = Gzip.decompressed(Array(bytes)) else {
-        throw Unreadable(code: .badInput, reason: "the file is damaged; expected gzip data")
-      }
-      keep(plain)
-    }
-    do { if let text = try JepsenStore.history(in: bytes) { keep(text) } } catch {
-      throw Unreadable(
-        code: .badInput, reason: "byte \(error.offset): Jepsen's binary file is damaged; expected \(error.expected)"
-      )
-    }
-  }
-
-  deinit { free() }
-
-  private func keep(_ content: some Collection<UInt8>) {
-    free()
-    memory = .allocate(byteCount: content.count, alignment: 8)
-    memory.copyBytes(from: content)
-    isMapped = false
-  }
-
-  private func free() { if isMapped { munmap(memory.baseAddress, memory.count) } else { memory.deallocate() } }
-
-  /// Lets the kernel evict the mapped pages before `offset`, because a history can be larger than RAM.
-  func release(upTo offset: Int) { if isMapped { madvise(memory.baseAddress, offset & ~0xFFFF, MADV_DONTNEED) } }
 }
