@@ -41,7 +41,8 @@ func name(of path: String) -> String {
 
 /// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
 let unoptimized = [
-  "Reporting/Artifacts", "Reporting/Console", "Library/CommandCore", "Library/Command",
+  "Reporting/Artifacts", "Reporting/Console", "Campaigns/Executor", "Campaigns/Triage", "Campaigns/Strategies",
+  "Library/Hunting", "Library/CommandCore", "Library/Command",
   "Checking/HistoryChecking", "Tools/Transcripts", "Tools/Mutants", "Tools/ReferenceExperiments",
 ]
 
@@ -206,7 +207,11 @@ let campaigns: [Target] = [
   .systemLibrary(name: module("CSQLite"), path: "Sources/Campaigns/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
   target("Campaigns/SQL", "CSQLite"),
   target("Campaigns/Store", "SQL Text HTML Statistics"),
-  target("Campaigns/Search", "Run"),
+  target("Campaigns/Executor", "System"),
+  target("Campaigns/Shrinker", "Run Executor"),
+  target("Campaigns/Fuzzer", "Shrinker Text"),
+  target("Campaigns/Triage", "Fuzzer"),
+  target("Campaigns/Strategies", "Triage Store Artifacts Console Policies Processes"),
 ]
 
 let liveClusters: [Target] = [
@@ -230,10 +235,10 @@ let library: [Target] = [
   target("Library/Hosted", "Scenarios"),
   target("Library/Faultline", "Hosted Artifacts"),
   target("Library/Testing", "Faultline"),
-  target("Library/CommandCore", "Artifacts Console", [arguments]),
+  target("Library/Hunting", "Faultline Triage"),
+  target("Library/CommandCore", "Artifacts Console Executor", [arguments]),
   target(
-    "Library/Command",
-    "CommandCore Faultline Search Policies Processes Observability Recordings Store HistoryChecking",
+    "Library/Command", "CommandCore Faultline Strategies Observability Recordings HistoryChecking",
     [arguments]),
 ]
 
@@ -246,7 +251,7 @@ let tools: [Target] = [
   executable("Starter", "CommandCore RaftKVProgram"),
   executable("LiveCommand", "Command IncludedPrograms Live"),
   target("Tools/Transcripts", "Primitives Raft"),
-  target("Tools/ReferenceExperiments", "RaftKVProgram Search Statistics"),
+  target("Tools/ReferenceExperiments", "RaftKVProgram Run Text Executor Statistics"),
   target("Tools/Mutants", "Run Statistics HTML"),
   // The benchmarks compile their references when they run.
   executable(
@@ -280,13 +285,13 @@ let allTests: [Target] = [
   tests("Programs/Programs", "TestSupport"),
   tests("Programs/Checkers", "TestSupport", simulates: true),
   tests("Simulation/Scenarios", "TestSupport"),
-  tests("Checking/Run", "TestSupport Search Text Store"),
+  tests("Checking/Run", "TestSupport Strategies"),
   tests("Reporting/Telemetry", "TestSupport Observability"),
   tests("Reporting/Text", "Text"),
   tests("Reporting/HTML", "HTML Mutants"),
   tests("Campaigns/Store", "SQL Store"),
   tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
-  tests("Library/Faultline", "Faultline Testing", simulates: true),
+  tests("Library/Faultline", "Faultline Testing Hunting", simulates: true),
   // Runs the built programs.
   tests("Tools/Command", "Primitives", exclude: ["Programs"] + (buildsQuickTests ? ["EndToEnd"] : [])),
   tests("Tools/Mutants", "Mutants"),
@@ -358,7 +363,8 @@ let executables: [Product] = [
 ].filter { targetNames.contains(module($1)) }.map { .executable(name: $0, targets: [module($1)]) }
 
 let libraries: [Product] = [
-  "Faultline", "Testing", "Command", "IncludedPrograms", "ControlLoop", "Replication", "Certificates", "Live",
+  "Faultline", "Testing", "Hunting", "Command", "IncludedPrograms", "ControlLoop", "Replication", "Certificates",
+  "Live",
 ].map(module).filter(targetNames.contains).map { .library(name: $0, targets: [$0]) }
 
 let package = Package(

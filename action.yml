@@ -1,14 +1,14 @@
 name: Faultline
-description: Runs scenarios or hunts for failures, and uploads the HTML reports and a JUnit report.
+description: Runs scenarios or hunts for failures, posts a summary of the hunt, and uploads the HTML reports and a JUnit report.
 inputs:
   scenario:
-    description: A scenario or a Compose file. Without `hunt`, it can also be a directory.
+    description: A scenario, a directory of scenarios, or a Compose file.
     required: true
   wheel:
     description: The path or URL of the wheel built by `./faultline release`.
     required: true
   hunt:
-    description: How long to fuzz fault schedules, such as 5m. Without it, the scenario runs with its own faults.
+    description: How long to fuzz fault schedules, such as 5m, including shrinking. Without it, the scenario runs with its own faults.
     default: ''
   arguments:
     description: Additional arguments, such as `--seeds 1..100`.
@@ -47,7 +47,7 @@ runs:
       id: corpus
       uses: actions/cache/restore@v4
       with:
-        path: results/${{ inputs.name }}/trials-*.jsonl
+        path: results/${{ inputs.name }}/results.sqlite
         key: ${{ inputs.name }}-corpus-${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: ${{ inputs.name }}-corpus-
     - name: Run Faultline
@@ -59,13 +59,20 @@ runs:
         OUT: results/${{ inputs.name }}
       run: |
         if [ -n "$HUNT" ]; then verb=(hunt --for "$HUNT"); else verb=(run --artifacts failures); fi
+        rm -f "$OUT/summary.md"
         read -ra arguments <<<"$ARGUMENTS"
         PATH=$RUNNER_TEMP/faultline/bin:$PATH faultline "${verb[@]}" "$SCENARIO" --out "$OUT" --junit "$OUT/junit.xml" "${arguments[@]}"
-    # Save the corpus, so that the next hunt retries these failures first.
+    - name: Post the summary
+      if: always() && inputs.hunt && steps.prepare.outcome == 'success'
+      shell: bash
+      env:
+        OUT: results/${{ inputs.name }}
+      run: if [ -f "$OUT/summary.md" ]; then cat "$OUT/summary.md" >>"$GITHUB_STEP_SUMMARY"; fi
+    # Save the corpus and the findings, so that the next hunt rechecks them first.
     - if: always() && steps.corpus.outputs.cache-primary-key
       uses: actions/cache/save@v4
       with:
-        path: results/${{ inputs.name }}/trials-*.jsonl
+        path: results/${{ inputs.name }}/results.sqlite
         key: ${{ steps.corpus.outputs.cache-primary-key }}
     - if: always() && steps.prepare.outcome == 'success'
       uses: actions/upload-artifact@v4

@@ -57,6 +57,7 @@ nav:
           - docs/how-to/your-own-nodes.md
       - Find and debug failures:
           - docs/how-to/hunt.md
+          - docs/how-to/findings.md
           - docs/how-to/crashes.md
           - docs/how-to/transactions.md
           - docs/how-to/histories.md
@@ -83,6 +84,7 @@ nav:
           - docs/reference/world.md
           - docs/reference/calls.md
           - docs/reference/determinism.md
+          - docs/reference/campaigns.md
           - docs/reference/search.md
           - docs/reference/hunt-strategy.md
           - docs/reference/glossary.md
@@ -126,6 +128,7 @@ nav:
   - Results:
       - results/bugs.md
       - results/findings.md
+      - results/life-cycle.md
       - results/verdicts.md
       - results/crashes.md
       - results/isolation.md

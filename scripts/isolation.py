@@ -73,7 +73,7 @@ def row(database, level, model, permitted):
                     expect,
                     "--jobs",
                     1,
-                    "--budget",
+                    "--for",
                     "10s",
                     "--out",
                     small,

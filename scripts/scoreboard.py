@@ -8,12 +8,14 @@ all.
 
 import argparse
 import concurrent.futures
+import contextlib
 import json
 import math
 import os
 import pathlib
 import re
 import signal
+import sqlite3
 import statistics
 import subprocess
 import sys
@@ -67,9 +69,9 @@ DEBIAN = "Debian's version", f"{SERVER}.environment.PATH=/usr/bin:/bin"
 FENCED = "`fenced-lock`", "workload.type=fenced-lock"
 EXT4 = "ext4", "disks.filesystem=ext4"
 SINGLE = range(2, 6)
-# Hunts print "power: n1", and runs print "power of n1".
+# Hunts store "power: n1", and runs print "power of n1".
 POWER = "power(:| of) "
-ONE_POWER_LOSS = rf"power loss at(?!.*{POWER}.*{POWER}).*{POWER}n\d(?!,n)"
+ONE_POWER_LOSS = rf"(?!.*{POWER}.*{POWER}).*{POWER}n\d(?!,n)"
 SYSTEMS = [
     System(
         "etcd",
@@ -103,7 +105,8 @@ SYSTEMS = [
             Bug(
                 "redis-10737",
                 f"{REDIS}/pull/10737",
-                "rename of appendonlydir|Unable to obtain the AOF",
+                f"linearizability violated.*{POWER}|Unable to obtain the AOF",
+                points=[1],
                 control=DEBIAN,
             ),
         ],
@@ -137,8 +140,8 @@ SYSTEMS = [
         "nats",
         ("hunts/nats",),
         [
-            Bug("nats-7564", f"{NATS}/7564", "linearizability violated.*power loss", [0]),
-            Bug("nats-7567", f"{NATS}/7567", f"linearizability violated.*{ONE_POWER_LOSS}", [0, 1]),
+            Bug("nats-7564", f"{NATS}/7564", f"linearizability violated.*{POWER}", [0]),
+            Bug("nats-7567", f"{NATS}/7567", f"linearizability violated{ONE_POWER_LOSS}", [0, 1]),
             Bug(
                 "nats-7549",
                 f"{NATS}/7549",
@@ -214,7 +217,7 @@ SYSTEMS = [
             Bug(
                 "sqlite-journal",
                 "https://sqlite.org/pragma.html#pragma_synchronous",
-                "linearizability violated.*removal of kv.db-journal",
+                f"linearizability violated.*{POWER}",
                 control=("`extra`", f"{SERVER}.environment.PRAGMAS=pragma synchronous = extra"),
             ),
         ],
@@ -249,16 +252,28 @@ def scenario_row(bug):
 
 
 def cpu_seconds(process):
-    """Returns the CPU time of a hunt, including the servers of its finished runs."""
+    """Returns the CPU time of a hunt's main process, without its workers."""
     fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
+def stored_runs(store, skipped):
+    """Returns the point, verdict, CPU time, sentence and record of a hunt's runs, without the first ones."""
+    query = """SELECT point, verdict, cpu_ns, sentence, substr(record, 9) FROM runs JOIN trials ON run = id
+               ORDER BY seed LIMIT -1 OFFSET ?"""
+    try:
+        with contextlib.closing(sqlite3.connect(f"file:{store}?mode=ro", uri=True)) as database:
+            return database.execute(query, [skipped]).fetchall()
+    except sqlite3.OperationalError:
+        # The hunt has not created its tables yet.
+        return []
 
 
 def hunt(system, mode, seed, seconds, bugs):
     """Starts or resumes a hunt, until it finds `bugs` or runs out of time. Returns its CPU time and failures."""
     out = arguments.out / f"{system.name}-{mode}-{seed}"
     out.mkdir(parents=True, exist_ok=True)
-    times, log = out / "times.json", out / "trials-1-of-1.jsonl"
+    times, store = out / "times.json", out / "results.sqlite"
     state = json.loads(times.read_text()) if times.exists() else {"seconds": 0, "runs": 0, "failures": []}
 
     def is_over():
@@ -269,29 +284,24 @@ def hunt(system, mode, seed, seconds, bugs):
     options = f"--seed {seed} --for 24h --jobs 1 --no-report --out {out}".split() + ["--independent"] * (
         mode == "independent"
     )
-    before, size = state["seconds"], 0
-    with subprocess.Popen(command("hunt", *system.hunt) + options, stderr=subprocess.DEVNULL) as process:
+    seconds_in_runs = state["seconds"]
+    with subprocess.Popen(command("hunt", *system.hunt) + options, stderr=subprocess.PIPE, text=True) as process:
+        os.set_blocking(process.stderr.fileno(), False)
         while not is_over():
-            time.sleep(0.1)
+            time.sleep(0.2)
             assert process.poll() is None, f"the hunt in {system.name} exited with {process.returncode}"
-            state["seconds"] = before + cpu_seconds(process)
-            if not log.exists() or log.stat().st_size == size:
-                continue
-            text = log.read_bytes()
-            size = len(text)
-            # If an executable changed, the hunt discards its log, and new rows would not be counted.
-            identity = re.search(rb'"identity":"(\w+)"', text)
-            if identity and state.setdefault("identity", identity[1].decode()) != identity[1].decode():
+            if b"are discarded" in (process.stderr.buffer.read() or b""):
                 process.send_signal(signal.SIGINT)
                 sys.exit(f"an executable changed since the last hunt in {out}; remove that directory")
-            for row in map(json.loads, text.split(b"\n")[state["runs"] : -1]):
+            for point, verdict, cpu_ns, sentence, record in stored_runs(store, state["runs"]):
+                seconds_in_runs += cpu_ns / 1e9
                 state["runs"] += 1
-                if row["verdict"] == "violation":
-                    faults = [fault["action"] for fault in row.get("failed", {}).get("faults", [])]
-                    state["failures"].append(
-                        [state["seconds"], row["lesson"]["point"], " ".join([row["sentence"], *faults])]
-                    )
+                state["seconds"] = seconds_in_runs + cpu_seconds(process)
+                if verdict == "violation":
+                    faults = json.loads(record)["schedule"]["faults"]
+                    state["failures"].append([state["seconds"], point, " ".join([sentence, *faults])])
         process.send_signal(signal.SIGINT)
+        process.wait()
     times.write_text(json.dumps(state))
     return state
 
@@ -316,6 +326,9 @@ def median(bug, hunts):
 
 def measure(system, mode):
     """Extends the hunts until the median time is known for each bug, and returns their results."""
+    # Without this check, PATH would fall back to Debian's version, which does not have the bugs.
+    for directory in re.findall(r"/opt/[^/]+", " ".join(system.hunt)):
+        assert os.path.isdir(directory), f"{directory} is missing; install scenarios/servers/bugs/*.yaml"
     bugs, seconds = [bug for bug in system.bugs if bug.points], 60
     while True:
         hunts = [

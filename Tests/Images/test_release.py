@@ -66,7 +66,7 @@ def test_an_unprivileged_user_without_swift_finds_a_bug_with_two_commands(debian
         exec env -i PATH=/usr/bin HOME=/tmp setpriv --reuid 4321 --regid 4321 --clear-groups sh -c '{commands}'
     """
     done = call("unshare", "--mount", "sh", "-c", script)
-    assert done.returncode == 1 and "✗ notes failed: linearizability violated" in done.stdout, done.stdout
+    assert done.returncode == 1 and "✗ lost-write [new]: notes failed" in done.stdout, done.stdout
 
 
 def test_tutorial_commands_print_the_documented_output(tmp_path, debian, installed):
@@ -81,7 +81,7 @@ def test_tutorial_commands_print_the_documented_output(tmp_path, debian, install
         assert re.search(pattern, " ".join(found.split())), f"{command} prints:\n{found}"
 
 
-def test_a_failing_action_leaves_an_html_report_a_junit_file_and_a_corpus(tmp_path, wheel):
+def test_a_failing_action_posts_a_summary_and_leaves_reports_and_a_corpus(tmp_path, wheel):
     action = YAML().load(ROOT / "action.yml")
     inputs = {name: each.get("default") for name, each in action["inputs"].items()}
     inputs.update(
@@ -94,13 +94,13 @@ def test_a_failing_action_leaves_an_html_report_a_junit_file_and_a_corpus(tmp_pa
     def expand(text):
         return re.sub(r"\$\{\{ inputs\.(\w+) }}", lambda match: inputs[match[1]], text)
 
-    codes = []
+    codes, summary = [], tmp_path / "step-summary.md"
+    runner = os.environ | {"RUNNER_TEMP": str(tmp_path), "GITHUB_STEP_SUMMARY": str(summary)}
     for step in filter(lambda step: "run" in step, action["runs"]["steps"]):
-        variables = (
-            os.environ | {"RUNNER_TEMP": str(tmp_path)} | {name: expand(text) for name, text in step["env"].items()}
-        )
+        variables = runner | {name: expand(text) for name, text in step["env"].items()}
         codes.append(call("bash", "-eo", "pipefail", "-c", step["run"], cwd=tmp_path, env=variables).returncode)
-    assert codes == [0, 1]
+    assert codes == [0, 1, 0]
+    assert "| lost-write | ✗ new |" in summary.read_text()
     kept = [expand(step["with"]["path"]) for step in action["runs"]["steps"] if "uses" in step]
     assert all(any(tmp_path.glob(path)) for path in kept + [kept[-1] + "/junit.xml", kept[-1] + "/**/report.html"])
 

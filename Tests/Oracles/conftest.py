@@ -3,7 +3,7 @@
     python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
     venv/bin/pytest Tests/Oracles
 
-Requires the Debian packages prometheus, prometheus-alertmanager, curl, gdb and tshark, and the packages that
+Requires the Debian packages prometheus, prometheus-alertmanager, curl, gdb, jq and tshark, and the packages that
 scenarios/servers/operations/shop.yaml requires.
 """
 

@@ -13,6 +13,7 @@ from conftest import FAULTLINE, ROOT
         "reference/telemetry",
         "how-to/dashboards",
         "how-to/alerts",
+        "how-to/findings",
         "how-to/policies",
         "how-to/transactions",
         "how-to/histories",

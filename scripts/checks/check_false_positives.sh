@@ -13,7 +13,7 @@ hunt() {
   local code=0
   mkdir -p "$out/$1"
   "$program" hunt "${@:3}" --for "$((seconds * $2))ms" --seed "${SEED-1}" --jobs 1 --shrink 10s --out "$out/$1" >"$out/$1.txt" 2>&1 || code=$?
-  echo "$1: exit code $code,$(grep -soh '"verdict":"[a-z_]*' "$out/$1"/trials-* | cut -d '"' -f 4 | sort | uniq -c | tr -s ' \n' ' ')"
+  echo "$1: exit code $code, $(grep -sE '^[a-z0-9-]+, [0-9,]+.runs?' "$out/$1.txt")"
   [ $code = 0 ] || [ $code = 2 ] || { cat "$out/$1.txt" && status=1; }
 }
 

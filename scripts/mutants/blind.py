@@ -103,15 +103,9 @@ def hunt(defect, seed, runs, scenario=MUTANTS / "hunt.yaml"):
             env={**os.environ, "DEFECT": defect},
             capture_output=True,
         )
-        assert done.returncode <= 2, done.stderr
-        verdicts = [
-            json.loads(line)["verdict"]
-            for log in pathlib.Path(directory).glob("trials-*")
-            for line in log.open()
-            if not line.startswith('{"inputs"')
-        ]
-    has_trapped = done.returncode < 0
-    return len(verdicts) + has_trapped if has_trapped or "violation" in verdicts else math.inf
+        assert done.returncode in (0, 1, 2, 70), done.stderr
+        findings = json.loads(pathlib.Path(directory, "report.json").read_text())["scenarios"][0]["findings"]
+    return min((max(1, finding["first_run"]) for finding in findings), default=math.inf)
 
 
 def written_runs(defect):

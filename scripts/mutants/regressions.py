@@ -53,7 +53,7 @@ def shrink(mutant, hunt, seed, out):
             "--seed",
             seed,
             "--pin",
-            "--budget",
+            "--for",
             f"{BUDGET}s",
             "--out",
             out,
@@ -203,7 +203,7 @@ The median time was {statistics.median(times):.1f} s.
 
 The scenarios in `scenarios/regressions` come from failures that hunts found in
 [mutants](mutants.md). The script shrinks each original failure again with
-`faultline shrink --pin --budget {BUDGET}s`, using {os.cpu_count()} cores in parallel.
+`faultline shrink --pin --for {BUDGET}s`, using {os.cpu_count()} cores in parallel.
 
 A result is *1-minimal* if the search finished within its budget, so that no single fault,
 operation, node or fixed choice can be removed. A result is *pinned* if its random choices are

@@ -9,7 +9,7 @@ package final class DirectoryLock {
   /// Creates the directory if needed and acquires the lock without blocking.
   ///
   /// - Parameter holder: the name used for the competing command in the error message.
-  package init(_ directory: String, holder: String = "sweep") throws(ResultError) {
+  package init(_ directory: String, holder: String = "campaign") throws(ResultError) {
     do {
       try ConfinedPath(directory).createDirectory()
     } catch {

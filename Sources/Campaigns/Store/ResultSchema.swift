@@ -94,9 +94,13 @@ enum ResultSchema {
     }
   }
 
-  static func create(_ database: Database) throws {
+  static func create(_ database: Database, kind: ResultSet.Kind) throws {
     try database.execute("PRAGMA application_id = \(applicationID)")
     try database.execute("PRAGMA user_version = \(format)")
     try database.execute(tables)
+    guard kind != .sweep else { return }
+    try database.execute(
+      "CREATE TABLE trials (run INTEGER PRIMARY KEY REFERENCES runs ON DELETE CASCADE, record TEXT NOT NULL)")
+    try database.execute("INSERT INTO info VALUES ('kind', ?)", [kind.rawValue])
   }
 }

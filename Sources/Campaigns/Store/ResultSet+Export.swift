@@ -15,7 +15,7 @@ extension ResultSet {
       }
     }
     let varied = VariedKeys(sets.flatMap { $0.set.points.map(\.settings) })
-    let keys = ["scenario", "settings"] + varied.keys + ["seed"]
+    let keys = ["scenario", "settings"] + varied.keys + [try kind() == .sweep ? "seed" : "run"]
     try take("runs.csv", Self.line(keys + Self.facts + columns.flatMap(\.titles)))
     for list in Self.lists { try take(list.file, Self.line(keys + list.columns)) }
     for (id, set) in sets {

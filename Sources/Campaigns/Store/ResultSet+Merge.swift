@@ -5,17 +5,27 @@ import Foundation
 extension ResultSet {
   /// Merges the runs of several result sets into a new one, which is created atomically.
   ///
-  /// - Parameter note: called with warnings that do not stop the merge.
+  /// - Parameters:
+  ///   - replaces: whether the shards began as copies of the results in `directory`, and now replace them.
+  ///   - note: called with warnings that do not stop the merge.
   /// - Throws: `ResultError` if a directory holds no valid result set, if two sets ran different contents or versions of a
   ///   scenario, or if two sets contain the same seed.
   package static func merge(
-    _ directories: [String], into directory: String, note: (String) -> Void = { _ in }
+    _ directories: [String], into directory: String, replaces: Bool = false, note: (String) -> Void = { _ in }
   ) throws(ResultError) -> ResultSet {
-    guard !exists(in: directory) else {
+    guard replaces || !exists(in: directory) else {
       throw .bad(path: directory, "already contains results; choose another output directory")
     }
     var parts: [ResultSet] = []
     for directory in directories { parts.append(try open(directory)) }
+    let kind = try parts.first?.kind() ?? .sweep
+    for part in parts where try part.kind() != kind {
+      throw .bad(
+        path: part.directory,
+        "contains the results of `\(try part.kind().rawValue)`; expected those of `\(kind.rawValue)`")
+    }
+    // The shards of a hunt usually start from the merged results of the previous one.
+    let allowsCopies = replaces || kind != .sweep
     do {
       try ConfinedPath(directory).createDirectory()
     } catch {
@@ -25,8 +35,8 @@ extension ResultSet {
     try? FileManager.default.removeItem(atPath: partial)
     do throws(ResultError) {
       let whole = ResultSet(directory: directory, file: try connect(partial, readOnly: false))
-      try whole.write { try ResultSchema.create($0) }
-      for part in parts { try whole.take(part, note: note) }
+      try whole.write { try ResultSchema.create($0, kind: kind) }
+      for part in parts { try whole.take(part, allowsCopies: allowsCopies, note: note) }
     } catch {
       try? FileManager.default.removeItem(atPath: partial)
       throw error
@@ -37,7 +47,7 @@ extension ResultSet {
     return try open(directory)
   }
 
-  private func take(_ part: ResultSet, note: (String) -> Void) throws(ResultError) {
+  private func take(_ part: ResultSet, allowsCopies: Bool, note: (String) -> Void) throws(ResultError) {
     for (sourceID, set) in try part.sets() {
       let targetID: Int64
       var seeds = try part.read { try Self.seeds(of: set, $0) }
@@ -67,34 +77,37 @@ extension ResultSet {
         version.merge(earlier)
         try store(version, of: set.scenario)
       }
-      try copy(part, sourceID, to: targetID, set)
+      try copy(part, sourceID, to: targetID, set, allowsCopies: allowsCopies)
     }
   }
 
-  private func copy(_ part: ResultSet, _ sourceID: Int64, to targetID: Int64, _ set: PlannedSet) throws(ResultError)
+  private func copy(_ part: ResultSet, _ sourceID: Int64, to targetID: Int64, _ set: PlannedSet, allowsCopies: Bool)
+    throws(ResultError)
   {
     do {
       try file.execute("ATTACH DATABASE ? AS part", [part.path])
       defer { try? file.execute("DETACH DATABASE part") }
       try file.write { database in
-        try rejectOverlap(database, part, sourceID, targetID, set)
+        try rejectOverlap(database, part, sourceID, targetID, set, allowsCopies: allowsCopies)
         let offset = try database.first(Int64.self, "SELECT coalesce(max(id), 0) FROM main.runs") ?? 0
         try database.execute(
           """
-          INSERT INTO main.runs
+          INSERT OR IGNORE INTO main.runs
           SELECT id + ?, ?, point, seed, verdict, digest, events, virtual_ns, cpu_ns, wall_ns, fingerprint, sentence
           FROM part.runs WHERE set_id = ? ORDER BY point, seed
           """,
           [offset, targetID, sourceID])
-        for table in ResultSchema.parts {
+        var tables = ResultSchema.parts.map { ($0.name, $0.columns.map(\.name).joined(separator: ", ")) }
+        if try Self.kind(database) != .sweep { tables.append(("trials", "record")) }
+        for (table, columns) in tables {
           try database.execute(
             """
-            INSERT INTO main.\(table.name)
-            SELECT run + ?, \(table.columns.map(\.name).joined(separator: ", ")) FROM part.\(table.name)
-            WHERE run IN (SELECT id FROM part.runs WHERE set_id = ?)
+            INSERT INTO main.\(table) SELECT run + ?1, \(columns) FROM part.\(table)
+            WHERE run + ?1 IN (SELECT id FROM main.runs WHERE id > ?1)
             """,
-            [offset, sourceID])
+            [offset])
         }
+        try database.execute("INSERT OR IGNORE INTO main.info SELECT * FROM part.info WHERE name LIKE 'note %'")
       }
     } catch {
       throw Self.failure(part.path, error)
@@ -102,13 +115,15 @@ extension ResultSet {
   }
 
   private func rejectOverlap(
-    _ database: Database, _ part: ResultSet, _ sourceID: Int64, _ targetID: Int64, _ set: PlannedSet
+    _ database: Database, _ part: ResultSet, _ sourceID: Int64, _ targetID: Int64, _ set: PlannedSet,
+    allowsCopies: Bool
   ) throws {
+    let differs = allowsCopies ? "AND (a.digest, a.events, a.verdict) <> (b.digest, b.events, b.verdict)" : ""
     let overlaps: [(Int, Int64, Int, Bool)] = try database.map(
       """
       SELECT point, seed, count(*) OVER () AS many, min(a.digest = b.digest) OVER () AS same
       FROM main.runs AS a JOIN part.runs AS b USING (point, seed)
-      WHERE a.set_id = ? AND b.set_id = ? ORDER BY point, seed LIMIT 1
+      WHERE a.set_id = ? AND b.set_id = ? \(differs) ORDER BY point, seed LIMIT 1
       """,
       [targetID, sourceID]
     ) { ($0[0], $0[1], $0[2], $0[3]) }

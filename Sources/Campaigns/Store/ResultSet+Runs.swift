@@ -27,6 +27,7 @@ extension ResultSet {
         run.virtualNS, row.cpuNS, run.wallNS, row.fingerprint, row.sentence,
       ])
     let id = database.lastInsertedID
+    if let trial = row.trial { try database.execute("INSERT INTO trials VALUES (?, ?)", [id, trial]) }
     for measure in run.measures {
       try database.execute(
         "INSERT INTO measures VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",

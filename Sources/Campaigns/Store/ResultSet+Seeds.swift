@@ -31,7 +31,7 @@ struct SeedRanges: Hashable {
 }
 
 extension ResultSet {
-  private static func key(_ scenario: String) -> String { "seeds of \(scenario)" }
+  static func key(_ scenario: String) -> String { "seeds of \(scenario)" }
 
   /// Returns the seeds that were requested for a scenario. Falls back to `set.seeds` if no seed list is stored, as
   /// in older result sets.

@@ -2,7 +2,7 @@ import FaultlineSQL
 import FaultlineSystem
 import Foundation
 
-/// The stored results of a sweep, kept in the SQLite database `results.sqlite` in the sweep's directory.
+/// The stored results of a campaign, kept in the SQLite database `results.sqlite` in the campaign's directory.
 package struct ResultSet: Sendable {
   package let directory: String
   let file: DatabaseFile
@@ -34,7 +34,7 @@ package struct ResultSet: Sendable {
   }
 
   /// Opens the result set in a directory, or creates it if there is none yet.
-  package static func openOrCreate(_ directory: String) throws(ResultError) -> ResultSet {
+  package static func openOrCreate(_ directory: String, kind: Kind = .sweep) throws(ResultError) -> ResultSet {
     do {
       try ConfinedPath(directory).createDirectory()
     } catch {
@@ -42,8 +42,20 @@ package struct ResultSet: Sendable {
     }
     let set = ResultSet(directory: directory, file: try connect(path(in: directory), readOnly: false))
     // A full disk or a kill before the first transaction leaves an empty file, which SQLite treats as a new database.
-    if try set.read(Self.isEmpty) { try set.write { try ResultSchema.create($0) } } else { try set.check() }
-    return set
+    if try set.read(Self.isEmpty) {
+      try set.write { try ResultSchema.create($0, kind: kind) }
+    } else {
+      try set.check()
+    }
+    guard case let found = try set.kind(), found != kind else { return set }
+    throw .bad(path: directory, "contains the results of `\(found.rawValue)`; choose another directory with --out")
+  }
+
+  /// Deletes the result set in a directory, even if it is damaged.
+  package static func remove(in directory: String) throws(ResultError) {
+    for path in [path(in: directory), path(in: directory) + "-journal"] where unlink(path) != 0 && errno != ENOENT {
+      throw .inputOutput(path: path, "cannot be removed: \(String(cString: strerror(errno)))")
+    }
   }
 
   private static func isEmpty(_ database: Database) throws -> Bool {

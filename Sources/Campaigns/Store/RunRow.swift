@@ -1,8 +1,7 @@
 import FaultlineEngine
 import FaultlineOutcomes
-import FaultlineText
 
-/// The stored result of one run in a sweep. It consists of one row of the `runs` table and the related rows of the
+/// The stored result of one run. It consists of one row of the `runs` table and the related rows of the
 /// child tables.
 package struct RunRow: Hashable, Sendable, Codable {
   package struct Fault: Hashable, Sendable, Codable {
@@ -30,9 +29,10 @@ package struct RunRow: Hashable, Sendable, Codable {
   package let fingerprint: String?
   /// A description of the outcome, or nil if the run passed without caveats.
   package let sentence: String?
+  /// The encoded record of a run of `hunt` or `crashes`.
+  package var trial: String?
 
-  /// Creates the row for a completed run.
-  package init(_ summary: RunSummary, fingerprint: String?, cpuNS: Int64) {
+  package init(_ summary: RunSummary, fingerprint: String?, sentence: String?, cpuNS: Int64) {
     self.summary = summary
     // A sweep does not store these fields, so a worker need not send them.
     self.summary.faults = []
@@ -41,15 +41,6 @@ package struct RunRow: Hashable, Sendable, Codable {
     self.summary.description = ""
     faults = summary.faults.map(Fault.init)
     self.cpuNS = cpuNS
-    self.fingerprint = fingerprint
-    sentence = summary.remark
-  }
-
-  /// Creates the row for a run whose worker process crashed, hung or ran out of memory.
-  package init(seed: UInt64, endedAs verdict: Verdict, fingerprint: String, sentence: String) {
-    summary = RunSummary(seed: seed, verdict: verdict)
-    faults = []
-    cpuNS = 0
     self.fingerprint = fingerprint
     self.sentence = sentence
   }

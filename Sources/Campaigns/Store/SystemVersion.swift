@@ -88,12 +88,16 @@ extension ResultSet {
     }
   }
 
-  /// Deletes a scenario's runs and its stored system version, and resets its requested seeds to `plan.seeds`.
-  package func restart(_ set: Int64, as plan: PlannedSet) throws(ResultError) {
+  /// Deletes a scenario with its runs, its seeds and its system version. Its notes are kept.
+  package func forget(_ scenario: String) throws(ResultError) {
     try write { database in
-      try database.execute("DELETE FROM runs WHERE set_id = ?", [set])
-      try database.execute("DELETE FROM info WHERE name = ?", [Self.versionKey(plan.scenario)])
-      try Self.keep(SeedRanges(plan.seeds), of: set, plan.scenario, database)
+      for table in ["runs", "points"] {
+        try database.execute(
+          "DELETE FROM \(table) WHERE set_id IN (SELECT id FROM sets WHERE scenario = ?)", [scenario])
+      }
+      try database.execute("DELETE FROM sets WHERE scenario = ?", [scenario])
+      try database.execute(
+        "DELETE FROM info WHERE name IN (?, ?)", [Self.versionKey(scenario), Self.key(scenario)])
     }
   }
 }

@@ -3,8 +3,8 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// Identifies a failure across seeds and smaller scenarios: which invariant or expectation was violated, the role of
-/// the process involved, and the shape of the message. Node numbers, other numbers and times do not matter.
+/// Tells whether a variation of a run fails in exactly the same way: which invariant or expectation was violated, the
+/// role of the process involved, and the shape of the message. It is too strict for grouping failures; see `Symptom`.
 package struct FailureFingerprint: Hashable, Sendable, CustomStringConvertible {
   /// The fingerprint as a string, such as `log-matching · follower · n# and n# differ at #`.
   package let description: String

@@ -10,7 +10,7 @@ package struct RecoveryRecord: Hashable, Sendable {
   /// The indices of the nodes whose command ran to completion.
   let finished: [Int]
   /// Whether the run completed all phases and the whole system recovered.
-  let isComplete: Bool
+  package let isComplete: Bool
   let hasDamagedNodes: Bool
   let waits: [String]
   /// A summary of the settle and verify phases, or nil if they did not complete (see `isComplete`).

@@ -278,6 +278,11 @@ package struct Run: Sendable {
     {
       result.findings[first].detail += " (\(remark))"
     }
+    if let explanation {
+      let restarts = recording.faults.flatMap(\.occurrences).filter { $0.action?.stopsProcesses == true }
+      let hadRestart = restarts.contains { $0.from.nanoseconds <= explanation.culprit.end ?? .max }
+      result.registerSymptoms = RegisterSymptoms.all(in: evaluation.history, explanation, hadRestart: hadRestart)
+    }
     result.completeTelemetry(telemetry, healing, study)
     return result
   }

@@ -36,7 +36,7 @@ extension RunResult {
 }
 
 extension Finding {
-  fileprivate var isAboutLiveness: Bool {
+  var isAboutLiveness: Bool {
     DefaultCheck(rawValue: name) != nil || ["recovers", "eventually"].contains(name)
   }
 }
@@ -135,9 +135,6 @@ extension RunResult {
 /// The error log lines that appear in a run but not in its fault-free baseline run. Numbers are ignored when
 /// comparing lines.
 private struct NewErrors {
-  private static let errorKeywords = [
-    "err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn",
-  ]
   private static let maxLines = 3
   private static let maxLineLength = 200
 
@@ -172,8 +169,18 @@ private struct NewErrors {
     return run.recording.output.lines.filter { line in
       let isFaultlineMessage = line.text.hasPrefix("(") && line.text.hasSuffix(")")
       guard !isFaultlineMessage, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
-      let text = line.text.lowercased()
-      return errorKeywords.contains { strstr(text, $0) != nil }
+      return line.looksLikeError
     }
+  }
+}
+
+extension ProcessOutput.Line {
+  private static let errorKeywords = [
+    "err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn",
+  ]
+
+  package var looksLikeError: Bool {
+    let text = text.lowercased()
+    return Self.errorKeywords.contains { strstr(text, $0) != nil }
   }
 }

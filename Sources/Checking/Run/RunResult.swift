@@ -61,6 +61,8 @@ package struct RunResult: Hashable, Sendable {
   /// A description of the data loss that caused the failure; nil unless `diagnosed(while:)` identified one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
+  /// The anomalies of a history that is not linearizable.
+  var registerSymptoms: [Symptom] = []
 
   /// The verdict of the run, as used by all commands.
   package var verdict: Verdict {

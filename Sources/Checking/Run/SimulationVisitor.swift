@@ -2,7 +2,7 @@ import FaultlineEngine
 import FaultlineScenarios
 
 /// An operation on a simulation that is generic over the program type.
-protocol SimulationVisitor {
+package protocol SimulationVisitor {
   associatedtype Outcome
   func visit<P, C: ProgramChecker>(_ simulation: inout Simulation<P, C>) -> Outcome where C.Watched == P
 }
@@ -11,7 +11,7 @@ extension Scenario {
   /// Builds the simulation for the scenario's program and passes it to `visitor`.
   ///
   /// - Parameter eventRecording: the level of detail at which events are recorded.
-  func simulate<Visitor: SimulationVisitor>(
+  package func simulate<Visitor: SimulationVisitor>(
     seed: UInt64, _ telemetry: TelemetryPlan = .off, digests: Bool = true,
     eventRecording: EventRecording = .nothing, for visitor: Visitor
   ) -> Visitor.Outcome {

@@ -121,7 +121,7 @@ extension MachineHost {
       let refused = dispensableCalls.suspect(in: process)
       let failure = isAllowed ? nil : output.recent.failure(after: crash, and: refused, at: clock)
       try log("(\(crash.description))", isHighlighted: true)
-      if let failure { throw failure }
+      if let failure, !configuration.allows(failure) { throw failure }
     }
     return crashes.contains(where: \.endsProgram)
   }
@@ -133,10 +133,9 @@ extension MachineHost {
     after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, isWorkDone: Bool = false,
     subject: String = ""
   ) throws {
-    guard isAllowed || hasDiskError, end.limit == nil else {
-      throw failure(after: end, of: process, subject: subject)
-    }
-    let detail = isWorkDone ? "\(end)" : failure(after: end, of: process, subject: subject).detail
+    let failure = failure(after: end, of: process, subject: subject)
+    guard isAllowed || hasDiskError || configuration.allows(failure), end.limit == nil else { throw failure }
+    let detail = isWorkDone ? "\(end)" : failure.detail
     stepObservations.exit = (isWorkDone ? .workDone : hasDiskError ? .diskError : .failure, detail)
     try log("(the process \(end))", isHighlighted: true)
     throw AllowedExit()

@@ -300,11 +300,13 @@ final class MachineHost: @unchecked Sendable {
   {
     switch input {
     case .started(let recovered):
+      let isInitial = index < cluster.nodes && (history.firstStart == nil || !lifecycle.isReady)
       seeds = ProcessSeeds(incarnationSeed: context.choose(.processSeed, slot: 0, below: .max))
       let new = try prepare(makeRole())
       try start(recovered)
       role = new
       if image != nil { tasks.append(NameServer()) }
+      if isInitial, let time = configuration.syncAt { tasks.append(InitialSync(at: time)) }
       if !isInspectionOnly { tasks += program.listeners(hasServer: new is ServerNode) + lifecycle.tasks(on: self) }
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)

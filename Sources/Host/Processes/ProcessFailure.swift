@@ -109,6 +109,8 @@ package struct RecentOutput: Sendable {
   /// How long before a crash a line of output may have been printed and still be reported as its cause. The limit
   /// is short, because a crash has no shutdown phase and earlier lines may come from other processes.
   private static let maxAgeAtCrash = Nanoseconds.milliseconds(500)
+  /// The time before an exit in which any line may give its reason.
+  private static let maxAgeOfLastWords = Nanoseconds.milliseconds(1)
 
   private var lines: ArraySlice<(text: String, at: Instant)> = []
 
@@ -204,7 +206,8 @@ package struct RecentOutput: Sendable {
     // Only an abort can result from a rejected call. Other signals indicate bugs, regardless of earlier calls.
     let rejected = crash.isAbort ? rejected : nil
     return failure(
-      ["had a process that crashed: \(crash.description)"], rejected, hints: [], since: now - Self.maxAgeAtCrash)
+      ["had a process that crashed: \(crash.description)"], rejected, hints: [], within: Self.maxAgeAtCrash, of: now
+    )
   }
 
   /// Returns the failure to report when a program terminates unexpectedly.
@@ -220,17 +223,22 @@ package struct RecentOutput: Sendable {
   ) -> ProcessFailure {
     let sentences = [subject + end.description] + remarks
     if let limit = end.limit { return ProcessFailure(limit: limit, sentences[0]) }
-    return failure(sentences, rejected, hints: isIsolated ? Self.hints : [], since: now - Self.maxAge)
+    return failure(sentences, rejected, hints: isIsolated ? Self.hints : [], within: Self.maxAge, of: now)
   }
 
   private func failure(
     _ first: [String], _ rejected: RejectedCall?, hints: [(pattern: TextPattern, limit: String?, sentence: String)],
-    since start: Instant
+    within age: Nanoseconds, of now: Instant
   ) -> ProcessFailure {
+    let isRecent = lines.last.map { now - $0.at <= Self.maxAgeOfLastWords } ?? false
     var sentences = first
-    let reason = reason(since: start)
+    let reason = reason(since: now - age)
     if !reason.isEmpty {
-      sentences.append("It wrote " + reason.map { "“\($0)”" }.joined(separator: ", and finally "))
+      // The symptom of the failure includes the line only if the program wrote it as the reason for its exit.
+      let isRelated = isRecent || Self.certainReason.matches(reason[0]) || Self.likelyReason.matches(reason[0])
+      sentences.append(
+        (isRelated ? "It wrote " : "Earlier, it wrote ")
+          + reason.map { "“\($0)”" }.joined(separator: ", and finally "))
     }
     var limit: String?
     if let rejected, rejected.isRecent {

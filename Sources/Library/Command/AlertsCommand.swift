@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
+import FaultlineExecutor
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -71,11 +72,13 @@ struct AlertsCommand: AsyncParsableCommand {
     let display = ProgressDisplay(isOn: !quiet, runs: UInt64(runs.count))
     defer { display.clear() }
     var scenarios = files.map { (name: $0.scenario.name, runs: [RehearsedRun]()) }
-    try await inOrder(count: runs.count, jobs: jobs.count) { index in
-      Result { try rehearse(runs[index], engine, index % runsPerFile == 0 ? store : nil, display) }
-    } take: { index, result in
-      scenarios[index / runsPerFile].runs.append(try result.get())
+    let stop = try Executor().run(runs.indices, threads: jobs.count) { index, _ in
+      try rehearse(runs[index], engine, index % runsPerFile == 0 ? store : nil, display)
+    } observe: { run, index in
+      scenarios[index / runsPerFile].runs.append(run)
+      return true
     }
+    guard stop == .complete else { throw ExitCode.interrupted }
     display.clear()
     let report = RehearsalReport(scenarios, engine.rules)
     if format == .json {

@@ -4,7 +4,7 @@ import FaultlineHTML
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineSearch
+import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
 import Foundation

@@ -1,8 +1,10 @@
 import ArgumentParser
 import FaultlineCommandCore
+import FaultlineExecutor
 import FaultlineOutcomes
 import FaultlineScenarioLanguage
 import FaultlineStore
+import FaultlineStrategies
 import FaultlineSystem
 import Foundation
 
@@ -122,7 +124,6 @@ struct BaselineComparison: ParsableArguments {
 
   private static let defaultMeasures = MeasureNames(argument: "availability")!
   private static let defaultTimeout = TimeSpan(argument: "60s")!
-  private static let workerMemoryBytes: UInt64 = 4 << 30
 
   @Option(
     help: ArgumentHelp(
@@ -196,11 +197,12 @@ struct BaselineComparison: ParsableArguments {
     let unchanged = try SweepGrid.read(paths, settings: settings.texts, seeds: plan.seeds.seeds)
     Interruption.listen()
     func results(of grid: SweepGrid, in name: String) throws -> ResultSet {
-      let sweep = Sweep(
-        grid: grid, directory: plan.out + "/" + name, shard: .whole, retries: false, timeout: timeout,
-        memory: Self.workerMemoryBytes, budget: nil, failsFast: false, workers: Jobs.count(jobs), isQuiet: isQuiet,
-        reports: report.map { [$0] } ?? [])
-      let end = try sweep.run()
+      let limits = WorkerLimits(
+        count: Jobs.count(jobs), timeout: timeout.duration, memory: SweepCommand.defaultMemory.bytes)
+      var options = CampaignOptions(directory: plan.out + "/" + name, workers: limits)
+      options.isQuiet = isQuiet
+      options.reports = report.map { [$0] } ?? []
+      let end = try Sweep(grid, options).run()
       if end.stop == .interrupted { throw ExitCode.interrupted }
       return end.results
     }

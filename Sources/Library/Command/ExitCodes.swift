@@ -1,10 +1,10 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
+import FaultlineExecutor
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlineRecordings
-import FaultlineSearch
 import FaultlineStore
 
 extension ResultError: ErrorWithExitCode {
@@ -30,6 +30,6 @@ extension Playback.Divergence: ErrorWithExitCode {
   package var code: ExitStatus { version == Version.current ? ExitStatus(.nondeterminism) : .badInput }
 }
 
-extension WorkerPool.WorkerError: ErrorWithExitCode {
+extension WorkerError: ErrorWithExitCode {
   package var code: ExitStatus { .internalError }
 }

@@ -4,7 +4,6 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSearch
 
 /// Option names, each with whether the command line changed the option from its default.
 typealias GivenOptions = KeyValuePairs<String, Bool>
@@ -16,21 +15,6 @@ extension ParsableArguments {
   func reject(_ options: GivenOptions, _ reason: String) throws {
     if let option = options.first(where: \.value) { throw ValidationError("\(option.key) \(reason)") }
   }
-}
-
-/// A positive duration argument, such as `60s` or `1m30s`.
-package struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
-  package let nanoseconds: Nanoseconds
-  private let text: String
-
-  package init?(argument: String) {
-    guard let length = Quantity.duration(argument), length > .zero else { return nil }
-    nanoseconds = length
-    text = argument
-  }
-
-  package var duration: Duration { .nanoseconds(nanoseconds.count) }
-  package var defaultValueDescription: String { text }
 }
 
 /// A memory size argument, such as `4GiB`.
@@ -45,27 +29,6 @@ struct MemorySize: ExpressibleByArgument, Hashable, Sendable {
   }
 
   var defaultValueDescription: String { text }
-}
-
-/// A shard argument, such as `3/16`. The range is validated by `shard()`, not during parsing.
-struct ShardName: ExpressibleByArgument, Hashable, Sendable {
-  let number: Int
-  let count: Int
-
-  init?(argument: String) {
-    let parts = argument.split(separator: "/", omittingEmptySubsequences: false)
-    guard parts.count == 2, let number = Int(parts[0]), let count = Int(parts[1]) else { return nil }
-    self.number = number
-    self.count = count
-  }
-
-  /// Returns the validated shard. Throws `CommandError` if the number or count is out of range.
-  func shard() throws -> Shard {
-    if let shard = Shard(number: number, count: count) { return shard }
-    let expected =
-      (1...Shard.limit).contains(count) ? "1/\(count) to \(count)/\(count)" : "1 to \(Shard.limit) shards"
-    throw CommandError(.badInput, "--shard: found \(number)/\(count); expected \(expected)")
-  }
 }
 
 /// A comma-separated list of measures, such as `availability,client_latency.p99`.

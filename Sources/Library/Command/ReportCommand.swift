@@ -11,16 +11,17 @@ import FaultlineRecordings
 import FaultlineRun
 import FaultlineScenarios
 import FaultlineStore
+import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
 import Foundation
 
-/// `faultline report`: renders a run as HTML, SVG or text, or a sweep as HTML.
+/// `faultline report`: renders a run as HTML, SVG or text, or a campaign as HTML.
 struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "report", abstract: "Write a self-contained HTML report for a run or a sweep.",
+    commandName: "report", abstract: "Write a self-contained HTML report for a run or a campaign.",
     discussion: """
-      Writes report.html to the run or sweep directory. A run is replayed to recover its messages and states. If \
+      Writes report.html to the directory. A run is replayed to recover its messages and states. If \
       that fails, for example because another version recorded it, the report uses the stored files and lists what \
       is missing. If 'faultline shrink' stored a shrunk scenario in the directory, it appears below the verdict. \
       Exit codes: 0 the report was written · 65 nothing to report · 74 cannot write.
@@ -29,7 +30,7 @@ struct ReportCommand: ParsableCommand {
   enum Drawing: String, ExpressibleByArgument, CaseIterable { case lanes, spacetime }
 
   @Argument(
-    help: "A run directory, such as results/runs/leader-crash/7-8e4bf2c1, or a sweep directory.",
+    help: "A run directory, such as results/runs/leader-crash/7-8e4bf2c1, or the directory of a campaign.",
     completion: .directory)
   var path: String
 
@@ -67,7 +68,7 @@ struct ReportCommand: ParsableCommand {
 
   func run() throws {
     Interruption.listen()
-    if ResultSet.hasFile(in: path) { return try drawSweep() }
+    if ResultSet.hasFile(in: path) { return try drawCampaign() }
     let record = try record()
     if Interruption.isRequested {
       Terminal.log("Interrupted; nothing was written.\n")
@@ -87,14 +88,18 @@ struct ReportCommand: ParsableCommand {
     try write(bytes, to: file)
   }
 
-  private func drawSweep() throws {
+  private func drawCampaign() throws {
+    let results = try ResultSet.open(path)
+    let kind = try results.kind()
     guard !text, svg == nil else {
       throw ValidationError(
-        "--text and --svg require a run, but \(path) is a sweep; use 'faultline results' for text")
+        "--text and --svg require a run, but \(path) is a \(kind == .crashes ? "crash test" : kind.rawValue); use 'faultline results' for text"
+      )
     }
-    let results = try ResultSet.open(path)
-    try write(
-      SweepPage(results.summary(), results.distributions()).bytes, to: out ?? "\(path)/\(HTMLReportFile.name)")
+    let page =
+      try kind == .sweep
+      ? SweepPage(results.summary(), results.distributions()).bytes : HuntPage(HuntReport(results)).bytes
+    try write(page, to: out ?? "\(path)/\(HTMLReportFile.name)")
   }
 
   private func write(_ bytes: [UInt8], to file: String) throws {

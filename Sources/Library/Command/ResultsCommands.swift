@@ -4,14 +4,17 @@ import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStore
+import FaultlineStrategies
 import FaultlineText
 import Foundation
 
-/// Output options shared by the commands that show sweep results.
-struct ResultsOutput: ParsableArguments {
-  @Option(help: "The output format: a text table, or one JSON object.")
-  var format: RunCommand.Format = .text
+/// The tables to make of a sweep's results.
+struct TableSelection {
+  var measures: MeasureNames?
+  var csv: String?
+}
 
+struct TableArguments: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
@@ -24,23 +27,35 @@ struct ResultsOutput: ParsableArguments {
   @Option(help: ArgumentHelp("Also write the results as CSV to this file.", valueName: "file"))
   var csv: String?
 
-  @Option(
-    help: ArgumentHelp("Also write a JUnit report to this file, with a test case for each seed.", valueName: "file")
-  )
-  var junit: String?
+  var selection: TableSelection { TableSelection(measures: measures, csv: csv) }
+}
 
-  @Flag(help: "Print only runs that did not pass.")
-  var quiet = false
+extension ReportArguments {
+  /// Prints the stored results of any campaign, and returns its exit code.
+  fileprivate func show(_ results: ResultSet, _ tables: TableSelection) throws -> (code: Int32, isComplete: Bool) {
+    guard try results.kind() == .sweep else {
+      guard tables.measures == nil, tables.csv == nil else {
+        throw ValidationError(
+          "--measures and --csv require a sweep; `faultline export --csv` writes the runs of any campaign")
+      }
+      let report = try HuntReport(results)
+      try show(report, in: results.directory)
+      return (report.verdict.exitCode, report.scenarios.allSatisfy { $0.missingTrials ?? 0 == 0 })
+    }
+    let summary = try results.summary()
+    try show(results, summary, tables)
+    return (summary.exitCode, summary.isComplete)
+  }
 
-  func show(_ results: ResultSet, _ summary: SweepSummary) throws {
+  func show(_ results: ResultSet, _ summary: SweepSummary, _ tables: TableSelection) throws {
     var summary = summary
     let failures = SweepFailureStore(in: results.directory)
     for (index, group) in summary.groups.enumerated() {
       summary.groups[index].artifacts = failures.directory(
         scenario: group.scenario, seed: group.seed, digest: group.digest)
     }
-    let table = measures.map { MeasureTable(summary, measures: $0.names) }
-    if let csv {
+    let table = tables.measures.map { MeasureTable(summary, measures: $0.names) }
+    if let csv = tables.csv {
       try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
     }
     if let junit {
@@ -63,32 +78,32 @@ struct ResultsOutput: ParsableArguments {
   }
 }
 
-/// `faultline results`: shows the results of a sweep.
+/// `faultline results`: shows the results of a campaign.
 struct ResultsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "results", abstract: "Show the results of a sweep, with 95 % confidence intervals.",
-    discussion: "The exit code reflects the worst verdict in the sweep.")
+    commandName: "results", abstract: "Show the stored results of a sweep, a hunt or a crash test.",
+    discussion: "The exit code reflects the verdict of the campaign.")
 
-  @Argument(help: "The directory of a sweep.", completion: .directory)
+  @Argument(help: "The output directory of a campaign.", completion: .directory)
   var directory: String
 
-  @OptionGroup var output: ResultsOutput
+  @OptionGroup var output: ReportArguments
+
+  @OptionGroup var tables: TableArguments
 
   func run() throws {
-    let results = try ResultSet.open(directory)
-    let summary = try results.summary()
-    try output.show(results, summary)
-    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
+    let (code, _) = try output.show(ResultSet.open(directory), tables.selection)
+    if code != 0 { throw ExitCode(code) }
   }
 }
 
-/// `faultline merge`: merges the shards of a sweep.
+/// `faultline merge`: merges the shards of a campaign.
 struct MergeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "merge", abstract: "Merge the shards of a sweep.",
+    commandName: "merge", abstract: "Merge the shards of a campaign.",
     discussion: """
-      The shards must have no seed in common, and must come from the same scenarios and the same version. The exit \
-      code reflects the worst verdict. It is 2 if no run failed but some runs of the sweep are missing.
+      The shards must come from the same scenarios and version. Those of a sweep must have no seed in common. The exit \
+      code reflects the worst verdict. It is 2 if no run failed but some seeds or crash trials are missing.
       """)
 
   @Argument(help: "The directories of the shards.", completion: .directory)
@@ -100,16 +115,22 @@ struct MergeCommand: ParsableCommand {
   )
   var out: String
 
-  @OptionGroup var output: ResultsOutput
+  /// For the job that merges the shards on Slurm. The command that submitted it may hold the lock.
+  @Flag(help: .private)
+  var replace = false
+
+  @OptionGroup var output: ReportArguments
+
+  @OptionGroup var tables: TableArguments
 
   func run() throws {
-    let lock = try DirectoryLock(out)
+    let lock = replace ? nil : try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
-    let whole = try ResultSet.merge(directories, into: out) { Terminal.log("\($0)\n") }
-    let summary = try whole.summary()
-    try output.show(whole, summary)
-    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
+    let whole = try ResultSet.merge(directories, into: out, replaces: replace) { Terminal.log("\($0)\n") }
+    if try whole.kind() != .sweep { try HuntReport(whole).write(to: out) }
+    let (code, isComplete) = try output.show(whole, tables.selection)
+    if code != 0 { throw ExitCode(code) }
     // A missing shard may contain a failure.
-    if !summary.isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
+    if !isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
   }
 }

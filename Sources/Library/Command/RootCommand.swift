@@ -3,8 +3,7 @@ import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineLanguage
 
-/// The top-level `faultline` command. Besides parsing arguments, this module orchestrates runs, sweeps, hunts and
-/// crash trials, and decides whether their stored results are still valid.
+/// The top-level `faultline` command. This module parses arguments and prints results.
 struct RootCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: Invocation.executable.lastPathComponent,
@@ -16,7 +15,7 @@ struct RootCommand: AsyncParsableCommand {
       For shell completion, use --generate-completion-script with bash, zsh or fish.
       """,
     version: Version.text,
-    subcommands: [SecondProcessCommand.self, SweepWorkerCommand.self],
+    subcommands: [SecondProcessCommand.self, WorkerCommand.self],
     groupedSubcommands: [
       CommandGroup(
         name: "Main",
@@ -53,6 +52,7 @@ struct RootCommand: AsyncParsableCommand {
     // The parent of a twin process has already printed the warnings.
     if !(command is SecondProcessCommand) { Deprecations.warnAboutKeys() }
     do {
+      if let run = command as? RunCommand, run.campaign.needsStore { return try run.runWithStore() }
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       exit(withError: ExitCode.reporting(error) ?? error)

@@ -1,8 +1,10 @@
 import ArgumentParser
 import FaultlineCommandCore
+import FaultlineExecutor
 import FaultlineLanguage
 import FaultlineScenarioLanguage
 import FaultlineStore
+import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
 import Foundation
@@ -129,19 +131,15 @@ struct ScoreCommand: ParsableCommand {
   /// Runs the sweep from scratch. Stops at the first failure, because a run that ends early cannot be scored.
   private func sweep(_ grid: SweepGrid) throws -> ResultSet {
     let directory = out + "/sweep"
-    do {
-      let lock = try DirectoryLock(directory)
-      defer { withExtendedLifetime(lock) {} }
-      for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-      where name.hasPrefix("results.sqlite") {
-        try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
-      }
-    }
     for name in ["score.html", "runs.csv"] { try? FileManager.default.removeItem(atPath: "\(out)/\(name)") }
-    let sweep = Sweep(
-      grid: grid, directory: directory, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30,
-      budget: nil,
-      failsFast: true, workers: Jobs.count(jobs), isQuiet: quiet, continues: false)
+    let limits = WorkerLimits(
+      count: Jobs.count(jobs), timeout: timeout.duration, memory: SweepCommand.defaultMemory.bytes)
+    var options = CampaignOptions(directory: directory, workers: limits)
+    options.isFresh = true
+    options.failsFast = true
+    options.isQuiet = quiet
+    var sweep = Sweep(grid, options)
+    sweep.continues = false
     let (results, stop) = try sweep.run()
     if stop == .interrupted {
       Terminal.log("Interrupted; there is no score.\n")

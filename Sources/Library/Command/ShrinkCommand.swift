@@ -6,7 +6,7 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSearch
+import FaultlineShrinker
 import FaultlineSystem
 import FaultlineText
 import Foundation
@@ -30,7 +30,7 @@ struct ShrinkCommand: ParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Wall-clock time limit for the search.", valueName: "time"))
+  @Option(name: .customLong("for"), help: ArgumentHelp("Wall-clock time limit for the search.", valueName: "time"))
   var budget = VirtualTime(time: .seconds(60))
 
   @Option(
@@ -63,11 +63,10 @@ struct ShrinkCommand: ParsableCommand {
     // With `--pin`, a third of the time is reserved for pinning the random choices that the failure needs.
     var searchEnd = pin ? start + .nanoseconds(budget.time.count / 3 * 2) : end
     let line = StatusLine(isOn: !quiet)
-    let shrinker = Shrinker(
-      scenario, seed: seed, jobs: jobs.count, shouldContinue: { ContinuousClock.now < searchEnd },
-      isInterrupted: { Interruption.isRequested },
-      onProgress: { line.show("\(describe($0.size)) after \($0.runs) runs; trying \($0.stage)") })
-    guard var shrinker else {
+    var control = Shrinker.Control(jobs: jobs.count) { ContinuousClock.now < searchEnd }
+    control.isInterrupted = { Interruption.isRequested }
+    control.onProgress = { line.show("\(describe($0.size)) after \($0.runs) runs; trying \($0.stage)") }
+    guard var shrinker = Shrinker(scenario, seed: seed, control) else {
       if Interruption.isRequested { throw ExitCode.interrupted }
       throw CommandError(
         ExitStatus(.inconclusive),

@@ -1,10 +1,7 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineRun
-import FaultlineScenarios
-import FaultlineSearch
-import FaultlineSystem
-import Foundation
+import FaultlineScenarioLanguage
+import FaultlineStrategies
 
 /// `faultline sweep`: runs many seeds for every combination of settings, and stores the results in an SQLite file.
 struct SweepCommand: ParsableCommand {
@@ -22,6 +19,9 @@ struct SweepCommand: ParsableCommand {
       hung or ran out of memory. docs/reference/sweep-results.md explains the tables.
       """)
 
+  static let defaultTimeout = TimeSpan(argument: "60s")!
+  static let defaultMemory = MemorySize(argument: "4GiB")!
+
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
@@ -34,72 +34,58 @@ struct SweepCommand: ParsableCommand {
   @OptionGroup var settings: Settings
 
   @Option(help: ArgumentHelp("Wall-clock timeout for each run.", valueName: "duration"))
-  var timeout = TimeSpan(argument: "60s")!
+  var timeout = Self.defaultTimeout
 
   @Option(help: ArgumentHelp("Maximum memory of a worker process, at least 256MiB.", valueName: "size"))
-  var memory = MemorySize(argument: "4GiB")!
-
-  @Option(help: ArgumentHelp("Stop after this much wall-clock time.", valueName: "duration"))
-  var budget: TimeSpan?
-
-  @Flag(help: "Stop at the first seed that fails.")
-  var failFast = false
-
-  @Option(
-    help: ArgumentHelp("Run only shard K of N; 'faultline merge' combines the shards.", valueName: "k/n"))
-  var shard: ShardName?
+  var memory = Self.defaultMemory
 
   @Flag(help: "Retry seeds that crashed, hung or ran out of memory.")
   var retry = false
 
-  @Option(help: "Number of worker processes; by default one for each core.")
-  var jobs: Int?
+  @OptionGroup var tables: TableArguments
 
-  @OptionGroup var engine: EngineOptions
-
-  @Flag(name: .customLong("no-report"), help: "Do not store artifacts or HTML reports for failures.")
-  var noReport = false
-
-  @OptionGroup var output: ResultsOutput
+  @OptionGroup(title: "Campaign") var campaign: CampaignArguments
 
   func validate() throws {
-    try engine.check(local: [
-      ("--shard", shard != nil), ("--budget", budget != nil), ("--fail-fast", failFast), ("--retry", retry),
-      ("--jobs", jobs != nil),
-    ])
-    try Jobs.check(jobs)
     guard memory.bytes >= 256 << 20 else { throw ValidationError("--memory must be at least 256MiB") }
   }
 
   func run() throws {
-    let shard = try shard?.shard() ?? .whole
     let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
-    if !output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    Interruption.listen()
-    for file in reports { try OutputFile.prepare(file) }
-    let end = engine.isSlurm ? try SlurmSweep(command: self, grid: grid).run() : try local(grid, shard).run()
-    var summary = try end.results.summary()
-    summary.isStopped = end.stop != .done
-    if !noReport, end.stop != .interrupted {
-      try SweepFailureStore(in: out).keep(summary, of: grid, isQuiet: output.quiet)
+    if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
+    var options = try campaign.options(in: out, reports: [tables.csv])
+    options.workers.timeout = timeout.duration
+    options.workers.memory = memory.bytes
+    try campaign.sweep(grid, options, retries: retry, tables.selection)
+  }
+}
+
+extension CampaignArguments {
+  /// Runs a sweep, prints its results, and ends the command with its verdict.
+  fileprivate func sweep(
+    _ grid: SweepGrid, _ options: CampaignOptions, retries: Bool = false, _ tables: TableSelection = .init()
+  ) throws {
+    var sweep = Sweep(grid, options)
+    sweep.retries = retries
+    let (results, stop) = try sweep.run()
+    var summary = try results.summary()
+    summary.isStopped = stop != .complete
+    if options.writesReports, stop != .interrupted {
+      try SweepFailureStore(in: options.directory).keep(summary, of: grid, isQuiet: options.isQuiet)
     }
-    try output.show(end.results, summary)
-    if end.stop == .interrupted { throw ExitCode.interrupted }
-    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
+    if slurmTask == nil { try output.show(results, summary, tables) }
+    if stop == .interrupted { throw ExitStatus.interrupted }
+    if summary.exitCode != 0 { throw ExitStatus(summary.exitCode) }
   }
+}
 
-  private func local(_ grid: SweepGrid, _ shard: Shard) -> Sweep {
-    Sweep(
-      grid: grid, directory: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes,
-      budget: budget,
-      failsFast: failFast, workers: Jobs.count(jobs), isQuiet: output.quiet, reports: reports)
-  }
-
-  var reports: [String] { [output.junit, output.csv].compactMap(\.self) }
-
-  /// The `sweep` arguments for each Slurm task, except `--shard` and `--out`.
-  var taskArguments: [String] {
-    paths + ["--timeout", timeout.defaultValueDescription, "--memory", memory.defaultValueDescription]
-      + (seeds.map { ["--seeds", $0.defaultValueDescription] } ?? []) + settings.texts.flatMap { ["--set", $0] }
+extension RunCommand {
+  /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
+  func runWithStore() throws {
+    let texts = try OTelEnvironment().settings() + settings.texts
+    let grid = try SweepGrid.read(
+      paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
+    if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
+    try campaign.sweep(grid, campaign.options(in: out))
   }
 }

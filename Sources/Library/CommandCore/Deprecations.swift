@@ -6,7 +6,8 @@ package enum Deprecations {
   private static let renamedArguments = [
     "hunt": ["--again": "--fresh", "--parts": "--shards"],
     "crashes": ["--again": "--fresh"],
-    "sweep": ["--parts": "--shards"],
+    "sweep": ["--parts": "--shards", "--budget": "--for"],
+    "shrink": ["--budget": "--for"],
     "check": ["--budget": "--max-steps"],
     "yardsticks": ["yardsticks": "reference-experiments"],
   ]

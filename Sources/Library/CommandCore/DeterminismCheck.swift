@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineExecutor
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineSystem
@@ -51,7 +52,7 @@ enum DeterminismCheck {
     var arguments: [String] = []
     if let seed = command.seed { arguments += ["--seed", "\(seed)"] }
     if let seeds = command.seeds { arguments += ["--seeds", seeds.defaultValueDescription] }
-    if let jobs = command.jobs.jobs { arguments += ["--jobs", "\(jobs)"] }
+    if let jobs = command.campaign.jobs.jobs { arguments += ["--jobs", "\(jobs)"] }
     arguments += command.settings.texts.flatMap { ["--set", $0] } + ["--"] + command.paths
     for _ in 0..<attempts {
       let secondProcess = try ChildProcess.secondProcess(arguments)
@@ -194,13 +195,12 @@ package struct SecondProcessCommand: AsyncParsableCommand {
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
     if let eventsAfter { return try printEvents(of: runs[0], after: eventsAfter) }
-    try await inOrder(count: runs.count, jobs: jobs.count) { index in
-      Result {
-        DeterminismCheck.RunDigests(
-          try Run(runs[index].file.scenario.withoutChecks, seed: runs[index].seed, telemetry: .off).perform())
-      }
-    } take: { _, runDigest in
-      try Terminal.print(runDigest.get().line)
+    try Executor().run(runs, threads: jobs.count) { run, _ in
+      DeterminismCheck.RunDigests(
+        try Run(run.file.scenario.withoutChecks, seed: run.seed, telemetry: .off).perform())
+    } observe: { digests, _ in
+      try Terminal.print(digests.line)
+      return true
     }
   }
 

@@ -17,6 +17,7 @@ extension ExitCode {
     let status: ExitStatus
     switch error {
     case is Run.Interrupted: return .interrupted
+    case let status as ExitStatus: return ExitCode(status.rawValue)
     case let error as any ErrorWithExitCode: status = error.code
     case is ScenarioError, is OTelEnvironment.InvalidVariable: status = .badInput
     case is RunStore.WriteError, is ConfinedPath.Failure: status = .inputOutput

@@ -16,6 +16,8 @@ package struct RunCommand: AsyncParsableCommand {
       first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the directory \
       given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS override the \
       scenarios' sampling and propagation settings.
+
+      With --resume, --shard or --engine slurm, the results are stored and printed like those of a sweep.
       """)
 
   package enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
@@ -23,28 +25,18 @@ package struct RunCommand: AsyncParsableCommand {
   enum Artifacts: String, ExpressibleByArgument, CaseIterable { case all, failures, none }
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
-  var paths: [String]
+  package var paths: [String]
 
   @Option(help: "Override the scenario's random seed.")
-  var seed: UInt64?
+  package var seed: UInt64?
 
   @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
-  var seeds: SeedRange?
+  package var seeds: SeedRange?
 
   @Option(help: ArgumentHelp("The directory in which to store run artifacts.", valueName: "dir"))
-  var out: String = "results/runs"
+  package var out: String = "results/runs"
 
-  @OptionGroup var settings: Settings
-
-  @Option(help: "The output format: text, or one JSON summary per run.")
-  var format: Format = .text
-
-  @Option(
-    help: ArgumentHelp("Also write a JUnit report to this file, with a test case for each run.", valueName: "file"))
-  var junit: String?
-
-  @Flag(help: "Print only runs that did not pass.")
-  var quiet = false
+  @OptionGroup package var settings: Settings
 
   @Flag(help: "Check determinism by repeating every run in a second process and comparing the digests.")
   var twice = false
@@ -60,12 +52,7 @@ package struct RunCommand: AsyncParsableCommand {
   )
   var gzip: Bool?
 
-  @OptionGroup var jobs: Jobs
-
   @OptionGroup var logging: LogOptions
-
-  @Flag(name: .customLong("no-report"), help: "Do not write report.html.")
-  var noReport = false
 
   @Flag(name: .customLong("no-diagnosis"), help: "Do not rerun a failure of real programs to diagnose its cause.")
   var noDiagnosis = false
@@ -76,30 +63,47 @@ package struct RunCommand: AsyncParsableCommand {
   @Flag(name: .customLong("no-metrics"), help: "Do not sample metrics.")
   var noMetrics = false
 
+  @OptionGroup(title: "Campaign") package var campaign: CampaignArguments
+
   package init() {}
 
   package func validate() throws {
     guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds are mutually exclusive") }
+    guard campaign.needsStore, twice || logging.log || artifacts != nil else { return }
+    throw ValidationError(
+      "--twice, --log and --artifacts cannot be combined with --resume, --shard or --engine slurm")
   }
 
   package mutating func run() async throws {
     settings.texts = try OTelEnvironment().settings() + settings.texts
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
-    let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
+    let deadline = campaign.deadline
+    var runs = PlannedRun.all(files, seed: seed, seeds: seeds)
     guard !logging.log || runs.count == 1 else {
       throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(runs.count), "run"))")
     }
-    if !quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
+    if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     let keep = artifacts ?? (runs.count <= 32 ? .all : .failures)
     let store = keep == .none ? nil : RunStore(root: out)
     try store?.prepare()
-    if let junit { try OutputFile.prepare(junit) }
+    if let junit = campaign.output.junit { try OutputFile.prepare(junit) }
     Interruption.listen()
+    var inconclusiveReasons: [String] = []
+    for index in runs.indices where seed == nil && seeds == nil {
+      let checked = try FindingCheck.plan(runs[index], jobs: campaign.jobs.count, isQuiet: campaign.output.quiet)
+      if twice, checked.run.seed != runs[index].seed {
+        inconclusiveReasons.append("\(runs[index].file.path): seed \(checked.run.seed) fails; pass it with --seed")
+      } else {
+        runs[index] = checked.run
+      }
+      if let reason = checked.inconclusiveReason { inconclusiveReasons.append(reason) }
+    }
     let runner = Runner(
-      command: self, runs: runs, runsPerFile: runs.count / files.count, store: store, keepsPasses: keep == .all,
+      command: self, deadline: deadline, knownReasons: inconclusiveReasons, runs: runs,
+      runsPerFile: runs.count / files.count, store: store, keepsPasses: keep == .all,
       secondProcessDigests: twice ? try DeterminismCheck.runDigests(of: self) : nil,
       log: logging.log ? try logging.printer(for: runs[0].file.scenario) : nil)
-    try await runner.run()
+    try runner.run()
   }
 }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineEngine
+import FaultlineExecutor
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
@@ -14,6 +15,9 @@ import Synchronization
 struct Runner {
   /// The command whose options apply to all runs.
   let command: RunCommand
+  let deadline: ContinuousClock.Instant?
+  /// The reasons why a pass would be inconclusive that are known in advance.
+  let knownReasons: [String]
   /// The planned runs. All runs of one scenario file are adjacent.
   let runs: [PlannedRun]
   let runsPerFile: Int
@@ -27,33 +31,37 @@ struct Runner {
   let log: (@Sendable ([LogEntry]) -> Void)?
 
   private var settings: [String] { command.settings.texts }
+  private var output: ReportArguments { command.campaign.output }
 
-  func run() async throws {
+  func run() throws {
     FreedMemory.keepForNextRun()
     announce()
-    let display = ProgressDisplay(isOn: !command.quiet, runs: UInt64(runs.count))
+    let display = ProgressDisplay(isOn: !output.quiet, runs: UInt64(runs.count))
     var summaries: [RunSummary] = []
     // A run can end before an earlier one, which may then be interrupted.
     let finished = FinishedRuns()
-    do {
-      defer { display.clear() }
-      try await inOrder(count: runs.count, jobs: command.jobs.count) { index in
-        Result {
-          let summary = try perform(runs[index], secondProcessDigests?[index], display)
-          finished.summaries.withLock { $0[index] = summary }
-          return summary
-        }
-      } take: { _, result in
-        summaries.append(try result.get())
-        display.clear()
-        try show(summaries)
-      }
-    } catch {
-      guard Interruption.isRequested else { throw error }
+    defer { display.clear() }
+    let stop = try Executor(until: deadline).run(runs.indices, threads: command.campaign.jobs.count) {
+      index, shouldContinue in
+      let summary = try perform(runs[index], secondProcessDigests?[index], display, while: shouldContinue)
+      finished.summaries.withLock { $0[index] = summary }
+      return summary
+    } observe: { summary, _ in
+      summaries.append(summary)
+      display.clear()
+      try show(summaries)
+      return !(command.campaign.failFast && summary.verdict.isFailure)
+    }
+    display.clear()
+    guard stop != .interrupted else {
       try endEarly(with: finished.summaries.withLock { $0.sorted { $0.key < $1.key }.map(\.value) })
       throw ExitCode.interrupted
     }
-    if let secondProcessDigests, !command.quiet, secondProcessDigests.map(\.digest) == summaries.map(\.digest) {
+    if summaries.count < runs.count {
+      let reason = stop == .stopped ? "Stopped at the first failure" : "The time limit is reached"
+      Terminal.log("\(reason), after \(summaries.count) of \(HumanFormat.count(UInt64(runs.count), "run")).\n")
+    }
+    if let secondProcessDigests, !output.quiet, secondProcessDigests.map(\.digest) == summaries.map(\.digest) {
       Terminal.log("A rerun in a second process produced the same \(runs.count == 1 ? "digest" : "digests").\n")
     }
     try finish(summaries)
@@ -70,29 +78,36 @@ struct Runner {
     try? printText(SummaryText.failuresText(summaries, style: style, width: width))
     warnIfNotReproducible(summaries)
     Terminal.log("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
-    if let junit = command.junit { try report(summaries, to: junit) }
+    if let junit = output.junit { try report(summaries, to: junit) }
   }
 
   // MARK: One run
 
   private func perform(
-    _ planned: PlannedRun, _ other: DeterminismCheck.RunDigests?, _ display: ProgressDisplay
+    _ planned: PlannedRun, _ other: DeterminismCheck.RunDigests?, _ display: ProgressDisplay,
+    while shouldContinue: @escaping () -> Bool
   ) throws -> RunSummary {
     let scenario = planned.file.scenario
     var plan = TelemetryPlan(
       scenario, spans: !command.noTrace && store != nil, metrics: !command.noMetrics && store != nil)
     plan.logsCalls = command.logging.logsCalls
     let start = ContinuousClock.now
-    let output = try makeStreamingLog(of: planned)
+    let streamed = try makeStreamingLog(of: planned)
+    let follow = display.follow(scenario)
     var result: RunResult
     do {
       result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
-        rendersReport: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
-        output: output?.append)
+        rendersReport: store != nil && !command.campaign.noReport, progress: { follow($0) && shouldContinue() },
+        log: log,
+        output: streamed?.append)
       if !command.noDiagnosis { result = try result.diagnosed() }
     } catch {
       display.clear()
-      if let output { Terminal.log("The output up to the interruption was saved to \(output.path).\n") }
+      if let streamed, Interruption.isRequested {
+        Terminal.log("The output up to the interruption was saved to \(streamed.path).\n")
+      } else {
+        streamed?.remove()
+      }
       throw error
     }
     var summary = result.summary(
@@ -107,17 +122,17 @@ struct Runner {
     }
     if let store, keepsPasses || summary.verdict != .pass {
       let isLong = result.events > Run.maxRenderedEvents
-      if !command.noReport, isLong, !command.quiet {
+      if !command.campaign.noReport, isLong, !output.quiet {
         display.clear()
         Terminal.log(
           "\(summary.scenario) seed \(summary.seed): \(HumanFormat.count(result.events, "event")) are too many "
             + "for an automatic report; use 'faultline report'\n")
       }
       summary.artifacts = try store.keep(
-        result, summary, rendersReport: !command.noReport && !isLong, gzips: command.gzip,
+        result, summary, rendersReport: !command.campaign.noReport && !isLong, gzips: command.gzip,
         while: { !Interruption.isRequested })
     }
-    output?.remove()
+    streamed?.remove()
     display.finishRun(summary.verdict)
     return summary
   }
@@ -128,17 +143,17 @@ struct Runner {
     let scenario = planned.file.scenario
     guard let store, scenario.cluster.program.kind.usesRealProcesses else { return nil }
     guard !Interruption.isRequested else { throw Run.Interrupted() }
-    let output = try StreamingOutputLog(
+    let streamed = try StreamingOutputLog(
       in: store, scenario: scenario.name, seed: planned.seed, processes: scenario.processNames)
-    if runs.count == 1, !command.quiet { Terminal.log("Until the run ends, its output is in \(output.path)\n") }
-    return output
+    if runs.count == 1, !output.quiet { Terminal.log("Until the run ends, its output is in \(streamed.path)\n") }
+    return streamed
   }
 
   // MARK: Output
 
   /// Prints the scenario and seeds up front, so that a run that crashes this process can still be reproduced.
   private func announce() {
-    guard !command.quiet else { return }
+    guard !output.quiet else { return }
     let seeds = runs.map(\.seed)
     if runs.count == 1 {
       Terminal.log("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(seeds[0])\n")
@@ -157,9 +172,9 @@ struct Runner {
   /// Prints progress after a run finishes: its JSON summary, if requested, and a summary line once all runs of a
   /// scenario are done.
   private func show(_ summaries: [RunSummary]) throws {
-    if command.format == .json, let last = summaries.last { try Terminal.write(last.summaryLine()) }
+    if output.format == .json, let last = summaries.last { try Terminal.write(last.summaryLine()) }
     // One line for each scenario, after the last of its runs. The failures are listed at the end.
-    guard !command.quiet, runs.count > runsPerFile, summaries.count % runsPerFile == 0 else { return }
+    guard !output.quiet, runs.count > runsPerFile, summaries.count % runsPerFile == 0 else { return }
     let (style, width) = outputFormat
     try printText(SummaryText.scenarioText(summaries.suffix(runsPerFile), style: style, width: width))
   }
@@ -167,17 +182,23 @@ struct Runner {
   private func finish(_ summaries: [RunSummary]) throws {
     let (style, width) = outputFormat
     let inconclusiveReasons =
-      idleFaults(in: summaries) + missedMarks(in: summaries) + missedProperties(in: summaries)
+      knownReasons + unfinishedScenarios(in: summaries) + idleFaults(in: summaries) + missedMarks(in: summaries)
+      + missedProperties(in: summaries)
     let text =
-      command.quiet
+      output.quiet
       ? SummaryText.failuresText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
-      : summaries.count == 1
-        ? SummaryText.text(summaries[0], style: style, width: width)
-        : SummaryText.sweepText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
-    if command.quiet || summaries.count > 1 { warnIfNotReproducible(summaries) }
+      : summaries.isEmpty
+        ? ""
+        : summaries.count == 1
+          ? SummaryText.text(summaries[0], style: style, width: width)
+          : SummaryText.sweepText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
+    if output.quiet || summaries.count > 1 { warnIfNotReproducible(summaries) }
     try printText(text)
-    if let junit = command.junit { try report(summaries, inconclusiveReasons: inconclusiveReasons, to: junit) }
-    let worst = min(summaries.map(\.verdict).min() ?? .pass, inconclusiveReasons.isEmpty ? .pass : .inconclusive)
+    if summaries.count <= 1, !output.quiet {
+      try printText(inconclusiveReasons.map { "? \($0.sanitized)\n" }.joined())
+    }
+    if let junit = output.junit { try report(summaries, inconclusiveReasons: inconclusiveReasons, to: junit) }
+    let worst = Verdict.overall(summaries.map(\.verdict), inconclusiveReasons: inconclusiveReasons)
     if worst != .pass { throw ExitCode(worst.exitCode) }
   }
 
@@ -214,11 +235,18 @@ struct Runner {
     }
   }
 
+  /// Describes the scenarios for which the time limit left no run.
+  private func unfinishedScenarios(in summaries: [RunSummary]) -> [String] {
+    guard !summaries.contains(where: \.verdict.isFailure) else { return [] }
+    return stride(from: 0, to: runs.count, by: runsPerFile).filter { $0 >= summaries.count }.map {
+      "\(runs[$0].file.path): no run finished within the time limit"
+    }
+  }
+
   /// Describes the random faults that had no effect in any run of their scenario. Requires at least ten runs per
   /// scenario, and returns an empty array for fewer.
   private func idleFaults(in summaries: [RunSummary]) -> [String] {
-    guard runsPerFile >= 10 else { return [] }
-    return byFile(summaries).flatMap { runs in
+    byFile(summaries).filter { $0.count >= 10 }.flatMap { runs in
       runs[0].faults.enumerated().filter { position, fault in
         !fault.timed && !runs.contains { $0.faults[position].hadEffect }
       }.map { "\(runs[0].scenario): “\($0.element.name)” had no effect in any of \(runs.count) runs" }
@@ -248,7 +276,7 @@ struct Runner {
       let missing = tally.missing.joined(separator: ", ")
       if tally.verdict != nil {
         inconclusiveReasons.append("\(name): never reached in \(runs): \(missing)")
-      } else if !command.quiet {
+      } else if !output.quiet {
         let enough = HumanFormat.count(UInt64(Sometimes.minSeeds))
         Terminal.log("\(name): not reached in \(runs), too few to evaluate (minimum \(enough)): \(missing)\n")
       }
@@ -258,11 +286,11 @@ struct Runner {
 
   /// The text style and width of the stream that `printText` writes to.
   private var outputFormat: (style: TerminalStyle, width: Int) {
-    Terminal.format(of: command.format == .text ? STDOUT_FILENO : STDERR_FILENO)
+    Terminal.format(of: output.format == .text ? STDOUT_FILENO : STDERR_FILENO)
   }
 
   /// Writes human-readable text to standard output, or to standard error if the output format is JSON.
   private func printText(_ text: String) throws {
-    if command.format == .text { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
+    if output.format == .text { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
   }
 }

@@ -6,7 +6,7 @@ package struct Jobs: ParsableArguments {
   package init() {}
 
   @Option(help: "Number of parallel runs; by default one for each core.")
-  var jobs: Int?
+  package var jobs: Int?
 
   package func validate() throws { try Self.check(jobs) }
 

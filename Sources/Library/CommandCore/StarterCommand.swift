@@ -27,7 +27,9 @@ package struct StarterCommand: AsyncParsableCommand {
 
   private static func supports(_ command: any ParsableCommand) -> Bool {
     guard let run = command as? RunCommand else { return command is SecondProcessCommand }
-    guard let settings = try? ScenarioFiles.settings(run.settings.texts) else { return false }
+    guard !run.campaign.needsStore, let settings = try? ScenarioFiles.settings(run.settings.texts) else {
+      return false
+    }
     return run.paths.flatMap { ScenarioFiles.yamlFiles(in: $0) ?? [$0] }.allSatisfy { path in
       // A pipe could not be read a second time.
       let isRegular = (try? URL(fileURLWithPath: path).resourceValues(forKeys: [.isRegularFileKey]))?.isRegularFile

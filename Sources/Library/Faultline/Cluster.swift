@@ -111,10 +111,9 @@ public final class Cluster<N: Sendable> {
 
   // MARK: Running
 
-  /// Runs the cluster for `duration`, and passes the final state of the checker to `take`.
-  private func run<Host: Hosting>(
-    _: Host.Type, _ source: Host.Member.Requests?, for duration: Duration, take: (Host.Checker) -> Void = { _ in }
-  ) throws where Host.Guest == N {
+  private func prepare<Host: Hosting>(_: Host.Type, _ source: Host.Member.Requests?, for duration: Duration) throws
+    -> (ClusterSettings<Host>, Scenario)
+  where Host.Guest == N {
     if let problem { throw ClusterError("the cluster cannot run: \(problem)") }
     let settings = ClusterSettings<Host>(
       nodes: count, plan: GuestPlan(make: make, source: source, requests: requests, rules: rules))
@@ -125,6 +124,14 @@ public final class Cluster<N: Sendable> {
     if let unmetRequirement = scenario.unmetRequirement {
       throw ClusterError("the cluster cannot run: \(unmetRequirement)")
     }
+    return (settings, scenario)
+  }
+
+  /// Runs the cluster for `duration`, and passes the final state of the checker to `take`.
+  private func run<Host: Hosting>(
+    _: Host.Type, _ source: Host.Member.Requests?, for duration: Duration, take: (Host.Checker) -> Void = { _ in }
+  ) throws where Host.Guest == N {
+    let (settings, scenario) = try prepare(Host.self, source, for: duration)
     let seed = Simulated.seed
     let run = Run(scenario, seed: seed, telemetry: recordsTelemetry ? nil : .off)
     var simulation = settings.simulation(
@@ -206,6 +213,11 @@ extension Cluster where N: Node {
   package func runNow(for duration: Duration) throws {
     try run(NodeHosting<N>.self, source, for: duration) { sent = $0.operations }
   }
+
+  package func subject(lasting duration: Duration) throws -> ClusterSubject {
+    let (settings, scenario) = try prepare(NodeHosting<N>.self, source, for: duration)
+    return ClusterSubject(scenario, settings)
+  }
 }
 
 extension Cluster where N: FastProgram {
@@ -226,6 +238,27 @@ extension Cluster where N: FastProgram {
   public func run(for duration: Duration) async throws { try runNow(for: duration) }
 
   package func runNow(for duration: Duration) throws { try run(ProgramHosting<N>.self, N.requests, for: duration) }
+
+  package func subject(lasting duration: Duration) throws -> ClusterSubject {
+    let (settings, scenario) = try prepare(ProgramHosting<N>.self, N.requests, for: duration)
+    return ClusterSubject(scenario, settings)
+  }
+}
+
+/// A cluster as a scenario that hunts and the shrinker can vary.
+package struct ClusterSubject {
+  package let scenario: Scenario
+  /// Returns a variation of the scenario if it is valid. Its nodes, requests and rules are code, and must be unchanged.
+  package let validate: @Sendable (Scenario) -> Scenario?
+
+  init<Settings: ProgramSettings>(_ scenario: Scenario, _: Settings) {
+    self.scenario = scenario
+    validate = { candidate in
+      var read = try? ScenarioReader.read(text: ScenarioWriter.yaml(candidate), file: "", guest: Settings.self)
+      read?.cluster = scenario.cluster
+      return read == candidate ? read : nil
+    }
+  }
 }
 
 /// Adapts a `Cluster` for use as the program of a scenario.
@@ -258,7 +291,7 @@ struct ClusterSettings<Host: Hosting>: GuestSettings {
 public struct ClusterError: Error, CustomStringConvertible, Sendable {
   public let description: String
   // Plain spaces, so that users can search for the text.
-  init(_ description: String) { self.description = description.replacing("\u{A0}", with: " ") }
+  package init(_ description: String) { self.description = description.replacing("\u{A0}", with: " ") }
 }
 
 extension Duration {

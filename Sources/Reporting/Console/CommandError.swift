@@ -1,7 +1,8 @@
 import FaultlineOutcomes
 
-/// The exit status of a command. Errors follow sysexits(3); 130 is the shell convention for SIGINT.
-package struct ExitStatus: Hashable, Sendable {
+/// The exit status of a command. Errors follow sysexits(3); 130 is the shell convention for SIGINT. Throw it to
+/// end a command whose errors are already printed.
+package struct ExitStatus: Error, Hashable {
   package static let failure = ExitStatus(1)
   package static let usage = ExitStatus(64)
   package static let badInput = ExitStatus(65)

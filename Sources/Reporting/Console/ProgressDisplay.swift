@@ -89,9 +89,6 @@ package final class ProgressDisplay: Sendable {
     show()
   }
 
-  /// Sets the number of finished runs. Used when other processes execute them.
-  package func reach(_ runs: Int) { counts.withLock { $0.runs = UInt64(runs) } }
-
   package func clear() { line.clear() }
 
   /// Redraws the progress line. For a single run, shows its virtual time instead of the run count.

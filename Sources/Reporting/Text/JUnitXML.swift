@@ -8,6 +8,8 @@ package struct JUnitXML {
   /// The result of one seed.
   package struct Case: Hashable, Sendable {
     package var seed: UInt64
+    /// The name of the test case; nil to name it by its seed.
+    package var name: String?
     package var verdict: Verdict
     package var fingerprint: String
     /// A description of the outcome. Empty if the run passed without caveats.
@@ -86,7 +88,7 @@ package struct JUnitXML {
   private static func text(_ one: Case, suite: String, file: String) -> String {
     let fileAttribute = file.isEmpty ? "" : " file=\"\(escaped(file))\""
     let head =
-      "    <testcase classname=\"\(escaped(suite))\" name=\"seed \(one.seed)\"\(fileAttribute) time=\"\(seconds(one.wallNS))\""
+      "    <testcase classname=\"\(escaped(suite))\" name=\"\(escaped(one.name ?? "seed \(one.seed)"))\"\(fileAttribute) time=\"\(seconds(one.wallNS))\""
     let message = escaped(one.sentence)
     // GitLab and Jenkins turn this form into a link to the file.
     let output = one.attachment.map { "<system-out>[[ATTACHMENT|\(escaped($0))]]</system-out>" } ?? ""

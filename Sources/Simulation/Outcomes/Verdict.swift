@@ -32,6 +32,12 @@ package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Compara
     }
   }
 
+  /// Returns the verdict of a campaign: that of its worst run, but no better than inconclusive if it had no runs or
+  /// there is another reason not to trust a pass.
+  package static func overall(_ verdicts: some Sequence<Verdict>, inconclusiveReasons: [String]) -> Verdict {
+    min(verdicts.min() ?? .inconclusive, inconclusiveReasons.isEmpty ? .pass : .inconclusive)
+  }
+
   /// Whether the run failed. An inconclusive run is not a failure.
   package var isFailure: Bool { self < .inconclusive }
 

@@ -26,6 +26,12 @@ extension HuntPlan {
       "actions", ["type": "array", "items": ScenarioSchema.fault(FaultParameters.branch)],
       "Custom faults to inject, in `one_of` syntax: `[{run: {nodes: leader, command: etcdctl defrag}}]`."
     ).otherwise("none")
+    Key(
+      "weights", \.weights, .weights, "The relative weights of fault kinds, from 1 to 1000, such as `{power: 20}`."
+    )
+    .written { !$0.weights.isEmpty }.otherwise("by kind")
+    Key("odds", \.odds, Odds.keys.format, Odds.keys.explanation)
+      .written { $0.odds != Odds() }.page("reference/hunt-strategy.md#probabilities")
   }
 
   init(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
@@ -62,13 +68,53 @@ extension CanonicalYAML {
   }
 }
 
-extension Format<[HuntPlan.Kind]> {
+extension Odds {
+  static let keys = Section("The probabilities of the hunt's random decisions, for experiments.", Odds()) {
+    Chance.allCases.map { chance in
+      let (times, total, meaning) = chance.definition
+      return Key<Odds>(
+        chance.name, .percentage, meaning, get: { $0.overrides[chance] }, set: { $0.overrides[chance] = $1 }
+      ).otherwise("\(times) in \(total)")
+    }
+  }
+}
+
+extension FindingReference {
+  static let keys = Section("The finding that this scenario reproduces. Hunts write this key.", FindingReference())
+  {
+    Key("id", \.id, .text, "The ID of the finding.").required
+    Key("seeds", \.seeds, .integer(0...10_000), "The number of seeds that `run` tries before it passes.")
+  }
+}
+
+extension HuntKind {
+  fileprivate static let known = all(in: FaultContext.allKinds)
+
+  fileprivate static func read(_ field: Field) throws(ScenarioError) -> HuntKind {
+    let name = try field.word(of: known.map(\.name))
+    return known.first { $0.name == name }!
+  }
+}
+
+extension Format<[HuntKind]> {
   fileprivate static let kinds = Format(
+    read: { field throws(ScenarioError) in try field.oneOrMore("a list of fault kinds").map(HuntKind.read) },
+    write: { CanonicalYAML.list($0.map(\.name)) },
+    schema: ["type": "array", "items": ["enum": .words(HuntKind.known.map(\.name))]])
+}
+
+extension Format<[HuntKind: Int]> {
+  fileprivate static let weights = Format(
     read: { field throws(ScenarioError) in
-      try field.oneOrMore("a list of fault kinds").map { one throws(ScenarioError) in
-        try one.word(HuntPlan.Kind.self)
+      let fields = try FieldReader(field.value, name: field.name, keys: HuntKind.known.map(\.name))
+      var weights: [HuntKind: Int] = [:]
+      for kind in HuntKind.known {
+        if let weight = fields.optional(kind.name) { weights[kind] = Int(try weight.integer(in: 1...1_000)) }
       }
+      return weights
     },
-    write: { CanonicalYAML.list($0.map(\.rawValue)) },
-    schema: ["type": "array", "items": ["enum": .words(HuntPlan.Kind.allCases.map(\.rawValue))]])
+    write: { weights in
+      CanonicalYAML.map(HuntKind.known.compactMap { kind in weights[kind].map { (kind.name, "\($0)") } })
+    },
+    schema: ["type": "object", "additionalProperties": ["type": "integer"]])
 }

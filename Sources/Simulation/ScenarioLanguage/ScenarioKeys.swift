@@ -55,6 +55,16 @@ extension Scenario {
       .listing(TelemetrySettings.keys).written { $0.telemetry != TelemetrySettings() }
     Key("sweep", ScenarioSchema.sweep, "The seeds and settings that a sweep runs; a single run ignores them.")
     Key("hunt", HuntPlan.keys)
+    Key("finding", \.finding, FindingReference.keys.format, FindingReference.keys.explanation)
+      .page("how-to/findings.md#regression-tests")
+    Key(
+      "allow_exits", \.allowedExits, .list("finding IDs"),
+      "The IDs of findings about a process exit. After such an exit, the server is restarted and the run continues."
+    ).written { !$0.allowedExits.isEmpty }.otherwise("none")
+    Key(
+      "sync_at", \.syncAt, .moment,
+      "The time at which all files that real programs have written since their first start become durable."
+    ).otherwise("never")
     MetadataKeys.keys
   } check: { scenario, fields throws(ScenarioError) in
     guard let healAt = fields.optional("heal_at") else {

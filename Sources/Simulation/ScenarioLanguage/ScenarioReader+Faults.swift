@@ -11,8 +11,10 @@ extension ScenarioReader {
   }
 
   /// Reads one fault, such as `{at: 1s, crash: n1}`.
-  package static func fault(text: String, _ context: FaultContext) throws(ScenarioError) -> PlannedFault? {
-    guard let tree = try YAMLTree.read(text: text, file: "<fault>") else { return nil }
+  package static func fault(text: String, _ context: FaultContext) throws(ScenarioError) -> PlannedFault {
+    guard let tree = try YAMLTree.read(text: text, file: "<fault>") else {
+      throw ScenarioError(at: FileLocation(file: "<fault>"), "found nothing; expected a fault")
+    }
     let field = Field(name: "fault", keyLocation: tree.location, value: tree)
     return try fault(field, FaultParameters.once(context.hosts), context, position: 1)
   }

@@ -123,7 +123,9 @@ package enum ScenarioReader {
     if scenario.heals == .core { try rejectLateFaults(scenario.faults, faults, span) }
     scenario.choices = try choices(
       fields.optional("choices"), hosts, scenario.faults, workload: scenario.workload != nil)
-    if let settle = fields.optional("settle") { try context.requireRealPrograms(settle) }
+    for field in ["settle", "allow_exits", "sync_at"].compactMap(fields.optional) {
+      try context.requireRealPrograms(field)
+    }
     if cluster.program.kind.usesRealProcesses, fields.optional("expect") == nil {
       scenario.expectations = defaultExpectations(for: scenario.workload?.operations.base)
     } else {

@@ -46,6 +46,16 @@ package enum ScenarioWriter {
 }
 
 extension ScenarioWriter {
+  /// Serializes a one-time fault without its name, in the form that `ScenarioReader.fault` reads.
+  package static func text(of fault: PlannedFault, _ context: FaultContext) -> String {
+    guard case .once(let at, let until, let action) = fault.schedule else {
+      preconditionFailure("only one-time faults have a single line")
+    }
+    var terms = FaultParameters(id: fault.id, choiceKey: fault.choiceKey, at: at, trigger: fault.trigger)
+    terms.length = until > at ? .constant(until - at) : nil
+    return CanonicalYAML.map(FaultParameters.once(context.hosts).write(terms) + action.fault.written(context))
+  }
+
   /// Returns the scenario's pinned choices, each in the format of its `choices` list.
   package static func choices(_ scenario: Scenario) -> [String] {
     let hosts = scenario.hosts

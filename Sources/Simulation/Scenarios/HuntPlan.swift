@@ -4,19 +4,8 @@ import FaultlinePrimitives
 /// The faults that a hunt may inject. The default is the set that a correct, durable replicated system must
 /// tolerate.
 package struct HuntPlan: Hashable, Sendable {
-  /// A fault kind. The raw values match the fault names in scenarios.
-  package enum Kind: String, CaseIterable, Sendable {
-    case partition, latency, link, pause, slow, crash, power, disk, clock
-    case holdThread = "hold_thread"
-    case wipe, damage
-    case callError = "io_error"
-
-    /// Whether this fault can cause even a correct program to lose data or stop.
-    package var isDestructive: Bool { [.wipe, .damage, .callError].contains(self) }
-  }
-
-  package var added: [Kind] = []
-  package var removed: [Kind] = []
+  package var added: [HuntKind] = []
+  package var removed: [HuntKind] = []
   /// Whether all faults of a run target the same minority of the nodes.
   package var targetsMinority = false
   /// The names of the nodes that are exempt from all faults except network-wide ones.
@@ -25,10 +14,26 @@ package struct HuntPlan: Hashable, Sendable {
   package var clockError = Nanoseconds.milliseconds(200)
   /// Custom faults defined by the scenario, which a hunt injects alongside its built-in faults.
   package var actions: [PlannedFault.Branch] = []
+  package var odds = Odds()
+  /// The weights that replace `HuntTraits.weight`.
+  package var weights: [HuntKind: Int] = [:]
 
   package init() {}
 
-  package var kinds: [Kind] {
-    Kind.allCases.filter { (!$0.isDestructive || added.contains($0)) && !removed.contains($0) }
+  /// Whether a hunt may inject faults of this kind.
+  package func allows(_ kind: HuntKind) -> Bool {
+    (!kind.type.isDestructive || added.contains(kind)) && !removed.contains(kind)
+  }
+}
+
+/// Marks a scenario as the reproduction of a finding.
+package struct FindingReference: Hashable, Sendable {
+  package var id = ""
+  /// The number of seeds that must pass as evidence of a fix. Zero if the failure depends on exact timing.
+  package var seeds = 0
+
+  package init(id: String = "", seeds: Int = 0) {
+    self.id = id
+    self.seeds = seeds
   }
 }

@@ -43,6 +43,11 @@ package struct Scenario: Hashable, Sendable {
   package var sweep: SweepPlan?
   /// The hunt settings; nil for the defaults.
   package var hunt: HuntPlan?
+  package var finding: FindingReference?
+  /// The IDs of the symptoms of process exits after which a real program is restarted, and the run continues.
+  package var allowedExits: [String] = []
+  /// The time at which everything that real programs have written becomes durable; nil for never.
+  package var syncAt: Instant?
   package var settle = SettlePlan()
   /// Restricts what a power loss may discard to the named files and changes; nil for no restriction. Failure
   /// diagnosis sets this property to test a suspected cause. It has no scenario key.

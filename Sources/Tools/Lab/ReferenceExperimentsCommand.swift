@@ -5,7 +5,6 @@ import FaultlinePrimitives
 import FaultlineReferenceExperiments
 import FaultlineRun
 import FaultlineScenarios
-import FaultlineSearch
 import FaultlineSystem
 import Foundation
 

@@ -25,7 +25,7 @@ struct KVCommand: ParsableCommand {
     func client() throws -> LiveClient {
       guard let path = config ?? ProcessInfo.processInfo.environment["FAULTLINE_CONFIG"] else {
         throw CommandError(
-          .validationFailure,
+          .usage,
           "no configuration file; pass --config or set FAULTLINE_CONFIG ('init' creates the file)")
       }
       var access = try ClusterAccess(path: path)

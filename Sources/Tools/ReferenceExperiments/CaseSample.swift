@@ -1,5 +1,3 @@
-import FaultlineSearch
-
 /// The results of one case of a reference experiment, for one seed range.
 package enum CaseSample: Sendable {
   case elections(ElectionSeries)

@@ -41,8 +41,8 @@ package struct ElectionSeries: Sendable {
     _ scenario: Scenario, seeds: ClosedRange<UInt64>, jobs: Int, finished: @Sendable @escaping (Int) -> Bool
   ) {
     guard let trial = ElectionTrial(scenario),
-      let all = concurrently(
-        seeds: seeds, jobs: jobs, slice: 256, finished: finished, { CompactResult(trial.run(seed: $0)) })
+      let all = results(
+        of: seeds, jobs: jobs, slice: 256, finished: finished, { CompactResult(trial.run(seed: $0)) })
     else { return nil }
     let decided = all.filter { $0.nanoseconds >= 0 }
     durations = decided.map { Double($0.nanoseconds) }.sorted()

@@ -1,6 +1,5 @@
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineSearch
 
 /// Compares a reference experiment's published results with the simulated results for one or more seed ranges.
 package struct ReferenceComparison: Sendable {

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineSearch
+import FaultlineText
 
 /// A Markdown report on reference experiments: the published values, the measured values, and whether they agree.
 package struct ReferenceExperimentReport: Sendable {

@@ -67,3 +67,13 @@ enum Sets {
     return files
   }
 }
+
+extension RunRow {
+  init(_ summary: RunSummary, fingerprint: String?, cpuNS: Int64) {
+    self.init(summary, fingerprint: fingerprint, sentence: summary.remark, cpuNS: cpuNS)
+  }
+
+  init(seed: UInt64, endedAs verdict: Verdict, fingerprint: String, sentence: String) {
+    self.init(RunSummary(seed: seed, verdict: verdict), fingerprint: fingerprint, sentence: sentence, cpuNS: 0)
+  }
+}

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
+import FaultlineStrategies
 import Synchronization
 import Testing
 

@@ -1,10 +1,10 @@
 import FaultlineEngine
+import FaultlineFuzzer
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSearch
+import FaultlineShrinker
 import FaultlineTestTraits
-import Foundation
 import Testing
 
 @Suite("Fault patterns")
@@ -21,10 +21,9 @@ struct FaultPatternTests {
       hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}]}
       expect: [safety]
       """
-    let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
-    let corpus = Corpus([point], seed: seed, isGuided: false)
-    let kinds = stride(from: 1, to: 16, by: 2).map { number in
-      Set(point.scenario(of: corpus.job(number).trial).faults.flatMap(\.actions).map(\.kind))
+    let hunt = PlannedHunt(try ScenarioReader.read(text: text, file: "a.yaml"), seed: seed)
+    let kinds = try stride(from: 1, to: 16, by: 2).map { number in
+      Set(try hunt.scenario(number).faults.flatMap(\.actions).map(\.kind))
     }
     let expected: [Set<String>] = [
       ["pause"], ["damage", "crash"], ["power"], ["partition"], ["partition", "power"], ["latency"], ["pause"],
@@ -49,19 +48,15 @@ struct FaultPatternTests {
       expect: [{recovers: {within: 2s}}]
       """
     let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
-    let faults = actions.enumerated().map { index, action in
-      """
-      {"id": \(index + 1), "action": "\(action)", "subject": "n1", "at": 9000000000, "begins": 9000000000, "length": 100000000}
-      """
-    }
-    let json = #"{"point": 0, "rules": 0, "faults": [\#(faults.joined(separator: ", "))]}"#
-    let run = point.scenario(of: try JSONDecoder().decode(HuntTrial.self, from: Data(json.utf8)))
+    var stored = StoredTrial()
+    stored.faults = actions.enumerated().map { "{id: \($0 + 1), at: 9s, for: 100ms, \($1)}" }
+    let run = point.scenario(of: try stored.trial(at: point))
     let bounds = run.expectations.compactMap { if case .recovers(let bound, _) = $0 { bound } else { nil } }
     #expect(bounds == [.seconds(5)])
   }
 
   /// Returns the scenarios of the first 100 runs of a hunt on real servers.
-  private func runs(expecting expectations: String) throws -> [Scenario] {
+  private func runs(expecting expectations: String, _ settings: (String, String)...) throws -> [Scenario] {
     let text = """
       faultline: 1
       name: a
@@ -70,9 +65,26 @@ struct FaultPatternTests {
       workload: {type: register, clients: 3, think: 100ms, timeout: 2s}
       expect: \(expectations)
       """
-    let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
-    let corpus = Corpus([point], seed: 1, isGuided: false)
-    return (1...100).map { point.scenario(of: corpus.job($0).trial) }
+    return try (1...100).map(
+      PlannedHunt(try ScenarioReader.read(text: text, file: "a.yaml", settings: settings)).scenario)
+  }
+
+  @Test("Every generated fault is valid, for any size of cluster", .slow, arguments: 1...5)
+  func validFaults(nodes: Int) throws {
+    let runs = try runs(
+      expecting: "[linearizable]", ("cluster.nodes", "\(nodes)"), ("hunt.with", "[wipe, damage, io_error]"))
+    #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml) == [])
+    #expect(Set(runs.flatMap(\.faults).flatMap(\.actions).map(\.kind)).count == 13)
+  }
+
+  @Test("Most runs begin with a durable first start, unless an experiment changes the odds")
+  func durableStart() throws {
+    let runs = try runs(expecting: "[linearizable]")
+    #expect(runs[0].syncAt == nil && (65...90).contains(runs.count { $0.syncAt != nil }))
+    #expect(
+      try self.runs(expecting: "[linearizable]", ("hunt.odds", "{fresh_start: 100%}")).allSatisfy {
+        $0.syncAt == nil
+      })
   }
 
   @Test("Some runs shorten the timeout of real clients and skip the recovery check", .slow)

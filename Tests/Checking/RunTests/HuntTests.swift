@@ -1,9 +1,10 @@
 import FaultlineEngine
+import FaultlineFuzzer
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSearch
+import FaultlineShrinker
 import FaultlineTestTraits
 import FaultlineWorkloads
 import Foundation
@@ -36,19 +37,17 @@ struct HuntRunTests {
   private func runs(_ settings: (String, String)...) throws -> [Scenario] {
     let scenario = try ScenarioReader.read(
       path: "\(Repository.root)/scenarios/raft/leader-crash.yaml", settings: settings)
-    let corpus = Corpus([HuntPoint(scenario, settings: "")], seed: 1, isGuided: false)
-    return (1...100).map { corpus.job($0).run(budget: 1).scenario }
+    return try (1...100).map(PlannedHunt(scenario).scenario)
   }
 
   @Test(
     "Each run can be written as a scenario, so that a finding can be shrunk and replayed", .slow,
     arguments: Repository.paths)
   func valid(path: String) throws {
-    let point = HuntPoint(try ScenarioReader.read(path: "\(Repository.root)/scenarios/\(path)"), settings: "")
-    #expect(point.lacksWorkload == (point.baseline.validated == nil))
-    guard !point.lacksWorkload else { return }
-    let corpus = Corpus([point], seed: 1, isGuided: false)
-    #expect((1...3).filter { corpus.job($0).run(budget: 1).scenario.validated == nil } == [])
+    let hunt = PlannedHunt(try ScenarioReader.read(path: "\(Repository.root)/scenarios/\(path)"))
+    #expect(hunt.points[0].lacksWorkload == (hunt.points[0].baseline.validated == nil))
+    guard !hunt.points[0].lacksWorkload else { return }
+    #expect(try (1...3).filter { try hunt.scenario($0).validated == nil } == [])
   }
 
   @Test("Clock faults use exactly the maximum drift that the scenario allows", .slow)
@@ -111,43 +110,57 @@ struct HuntRunTests {
 
 @Suite("Time allocation in a hunt")
 struct HuntShareTests {
-  private func corpus(points: Int) throws -> Corpus {
-    let scenario = try ScenarioReader.read(path: "\(Repository.root)/scenarios/raft/leader-crash.yaml")
-    return Corpus(Array(repeating: HuntPoint(scenario, settings: ""), count: points), seed: 1, isGuided: true)
+  private func hunt(points: Int) throws -> PlannedHunt {
+    PlannedHunt(
+      try ScenarioReader.read(path: "\(Repository.root)/scenarios/raft/leader-crash.yaml"), points: points)
   }
 
   /// Decodes run feedback from the JSON format that a hunt stores.
-  private func feedback(point: Int = 0, _ fields: String = #""sites": []"#) throws -> RunFeedback {
-    let text = #"{"point": \#(point), "cost": 1000, "hadFault": true, "behaviors": [], \#(fields)}"#
+  private func feedback(kinds: [String] = [], _ fields: String = #""sites": []"#) throws -> RunFeedback {
+    let text = #"{"point": 0, "cost": 1000, "kinds": \#(kinds), "behaviors": [], \#(fields)}"#
     return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
 
   @Test("A point where 10 % of the runs failed gets about 10 % of the time of a point without failures", .slow)
   func findings() throws {
-    var corpus = try corpus(points: 2)
+    var hunt = try hunt(points: 2)
     for number in 1...200 {
-      corpus.learn(try feedback(point: 0), verdict: number.isMultiple(of: 10) ? .violation : .pass)
-      corpus.learn(try feedback(point: 1), verdict: .pass)
+      hunt.corpora[0].add(try feedback(), number.isMultiple(of: 10) ? .violation : .pass, nil)
+      hunt.corpora[1].add(try feedback(), .pass, nil)
     }
-    #expect((50...150).contains((10..<1_010).count { corpus.job($0).trial.point == 0 }))
+    #expect((50...150).contains((10..<1_010).count { hunt.job($0).point == 0 }))
   }
 
   @Test("The share of runs that target sites decreases over time, even if untried sites remain", .slow)
   func sites() throws {
-    var corpus = try corpus(points: 1)
-    let moments = #"[{"node": "n1", "at": 3000000000, "since": 0, "nth": 1}]"#
+    var hunt = try hunt(points: 1)
+    let moments = #"[{"nodeIndex": 0, "at": 3000000000, "since": 0, "nth": 1}]"#
     let sites = (1...500).map {
       #"{"kind": "call", "behavior": \#($0), "moments": \#(moments), "count": 1, "priority": 12}"#
     }
-    let kept = #"{"point": 0, "rules": 0, "world": 77, "faults": []}"#
-    corpus.learn(try feedback(#""sites": [\#(sites.joined(separator: ", "))], "kept": \#(kept)"#), verdict: .pass)
-    func targetedRuns() throws -> Int {
-      let trials = try (10..<510).map { try JSONEncoder().encode(corpus.job($0).trial) }
-      return trials.count { String(decoding: $0, as: UTF8.self).contains(/"world":77\b/) }
-    }
+    var kept = StoredTrial()
+    kept.setup.environment = 77
+    hunt.corpora[0].add(try feedback(#""sites": [\#(sites.joined(separator: ", "))]"#), .pass, kept)
+    func targetedRuns() throws -> Int { try (10..<510).count { try hunt.trial($0).setup.environment == 77 } }
     let early = try targetedRuns()
-    for site in 1...200 { corpus.learn(try feedback(#""aim": \#(site), "sites": []"#), verdict: .pass) }
+    for site in 1...200 {
+      hunt.corpora[0].add(try feedback(#""targetBehavior": \#(site), "sites": []"#), .pass, nil)
+    }
     #expect(early > 100)
     #expect(try (1..<early / 3).contains(targetedRuns()))
+  }
+
+  @Test("A fault kind that always leads to a known finding is used less often, but is still used", .slow)
+  func steering() throws {
+    var hunt = try hunt(points: 1)
+    func runsWithPauses() throws -> Int {
+      try (10..<310).count { try hunt.trial($0).faults.contains { $0.action.kind == "pause" } }
+    }
+    let before = try runsWithPauses()
+    for _ in 1...10 {
+      hunt.corpora[0].add(try feedback(kinds: ["pause"]), .violation, nil)
+      hunt.corpora[0].add(try feedback(kinds: ["crash"]), .pass, nil)
+    }
+    #expect(try (before / 8..<before / 2).contains(runsWithPauses()))
   }
 }

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSearch
+import FaultlineShrinker
 import FaultlineTestTraits
 import Testing
 
@@ -32,13 +32,9 @@ struct ShrinkTests {
 
   private func shrinker(_ text: String, seed: UInt64 = 3, jobs: Int = 2, rounds: Int = .max) throws -> Shrinker {
     var left = rounds
-    return try #require(
-      Shrinker(
-        try scenario(text), seed: seed, jobs: jobs,
-        shouldContinue: {
-          left -= 1
-          return left >= 0
-        }))
+    var control = Shrinker.Control(jobs: jobs) { left > 0 }
+    control.onProgress = { _ in left -= 1 }
+    return try #require(Shrinker(try scenario(text), seed: seed, control))
   }
 
   @Test("Shrinking removes what the failure does not need, and the result fails the same way", .slow)
@@ -49,10 +45,10 @@ struct ShrinkTests {
     #expect(shrinker.size.faults == 1)
     #expect(shrinker.size.operations <= 3)
     #expect(shrinker.size.duration < .seconds(20))
-    #expect(shrinker.best.fingerprint == shrinker.target)
+    #expect(shrinker.isSameFailure(shrinker.best))
     let written = try scenario(ScenarioWriter.brief(shrinker.scenario))
     let again = try Run(written, telemetry: .off).perform()
-    #expect(again.fingerprint == shrinker.target)
+    #expect(shrinker.isSameFailure(again))
     #expect(again.digest == shrinker.best.digest)
   }
 
@@ -69,7 +65,7 @@ struct ShrinkTests {
       expect: [{recovers: {within: 20ms}}]
       """)
     shrinker.shrink()
-    #expect(shrinker.best.fingerprint == shrinker.target && shrinker.size.operations <= 4)
+    #expect(shrinker.isSameFailure(shrinker.best) && shrinker.size.operations <= 4)
     var tolerant = try scenario(ScenarioWriter.brief(shrinker.scenario))
     tolerant.faults = []
     tolerant.expectations = [.safety]
@@ -124,9 +120,9 @@ struct ShrinkTests {
       expect: [{recovers: {within: \(bound)}}]
       """
     var stages: [String] = []
-    let shrinker = Shrinker(
-      try scenario(text), seed: 288, jobs: 1, shouldContinue: { stages.isEmpty },
-      onProgress: { if ["faults", "start time"].contains($0.stage) { stages.append($0.stage) } })
+    var control = Shrinker.Control(jobs: 1) { stages.isEmpty }
+    control.onProgress = { if ["faults", "start time"].contains($0.stage) { stages.append($0.stage) } }
+    let shrinker = Shrinker(try scenario(text), seed: 288, control)
     var stopped = try #require(shrinker)
     stopped.shrink()
     #expect(stages == [firstStage])
@@ -148,7 +144,7 @@ struct ShrinkTests {
     let written = try scenario(ScenarioWriter.brief(shrinker.scenario))
     for seed in UInt64(1_000)...1_020 {
       let result = try Run(written, seed: seed, telemetry: .off).perform()
-      #expect(result.fingerprint == shrinker.target, "seed \(seed)")
+      #expect(shrinker.isSameFailure(result), "seed \(seed)")
     }
   }
 
@@ -166,15 +162,15 @@ struct ShrinkTests {
     var shrinker = try shrinker(Self.text, rounds: 12)
     shrinker.shrink()
     #expect(!shrinker.isMinimal)
-    #expect(shrinker.best.fingerprint == shrinker.target)
+    #expect(shrinker.isSameFailure(shrinker.best))
   }
 
   @Test("A search that is stopped before removing any operation writes no operation list", .slow)
   func endedAmongOperations() throws {
     var hasListed = false
-    let shrinker = Shrinker(
-      try scenario(Self.text), seed: 3, jobs: 1, shouldContinue: { !hasListed },
-      onProgress: { hasListed = hasListed || $0.stage == "operations by number" })
+    var control = Shrinker.Control(jobs: 1) { !hasListed }
+    control.onProgress = { hasListed = hasListed || $0.stage == "operations by number" }
+    let shrinker = Shrinker(try scenario(Self.text), seed: 3, control)
     var stopped = try #require(shrinker)
     stopped.shrink()
     #expect(hasListed)
@@ -184,7 +180,7 @@ struct ShrinkTests {
   @Test("A run that passes cannot be shrunk")
   func passing() throws {
     #expect(
-      Shrinker(try Repository.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, shouldContinue: { true }) == nil)
+      Shrinker(try Repository.read("raft/leader-crash.yaml"), seed: 7, .init(jobs: 1)) == nil)
   }
 
   @Test(

@@ -1,4 +1,5 @@
-import FaultlineSearch
+import FaultlineExecutor
+import FaultlineStrategies
 import Testing
 
 @Suite("Jobs of a sweep")
@@ -13,15 +14,15 @@ struct SweepJobsTests {
     #expect(jobs.count == 23)
     #expect(
       Array(jobs.prefix(6)) == [
-        SweepJob(point: 0, seed: 1), SweepJob(point: 1, seed: 5), SweepJob(point: 2, seed: 1),
-        SweepJob(point: 0, seed: 2), SweepJob(point: 1, seed: 6), SweepJob(point: 2, seed: 2),
+        SeedJob(point: 0, seed: 1), SeedJob(point: 1, seed: 5), SeedJob(point: 2, seed: 1),
+        SeedJob(point: 0, seed: 2), SeedJob(point: 1, seed: 6), SeedJob(point: 2, seed: 2),
       ])
-    #expect(jobs.last == SweepJob(point: 2, seed: 10))
+    #expect(jobs.last == SeedJob(point: 2, seed: 10))
   }
 
   @Test("Shards are disjoint, nearly equal in size, and together cover all jobs", arguments: [1, 2, 3, 7, 23, 40])
   func shards(count: Int) throws {
-    var seen: Set<SweepJob> = []
+    var seen: Set<SeedJob> = []
     for number in 1...count {
       let jobs = Array(SweepJobs(Self.points, shard: try #require(Shard(number: number, count: count))))
       #expect(jobs.count == 23 / count + (number <= 23 % count ? 1 : 0))

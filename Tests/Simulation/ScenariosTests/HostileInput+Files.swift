@@ -16,7 +16,7 @@ extension HostileInput {
     .init(
       "a document mark alone",
       "---\n",
-      "2:1: the scenario: found nothing; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
+      "2:1: the scenario: found nothing; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, finding, allow_exits, sync_at, requires or expected_verdict"
     ),
     .init(
       "a NUL",
@@ -33,12 +33,12 @@ extension HostileInput {
     .init(
       "a text on top",
       "faultline",
-      "1:1: the scenario: found 'faultline'; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
+      "1:1: the scenario: found 'faultline'; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, finding, allow_exits, sync_at, requires or expected_verdict"
     ),
     .init(
       "a list on top",
       "- faultline: 1\n",
-      "1:1: the scenario: found a list; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
+      "1:1: the scenario: found a list; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, finding, allow_exits, sync_at, requires or expected_verdict"
     ),
     .init(
       "two documents",
@@ -159,7 +159,7 @@ extension HostileInput {
     .init(
       "a key far from any",
       "colour: red\n",
-      "1:1: unknown key 'colour' in the scenario; expected faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
+      "1:1: unknown key 'colour' in the scenario; expected faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, finding, allow_exits, sync_at, requires or expected_verdict"
     ),
     .init(
       "a key of a later version",

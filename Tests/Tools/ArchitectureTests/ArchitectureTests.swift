@@ -23,8 +23,11 @@ struct ArchitectureTests {
   }
 
   /// The modules that a simulation runs, except those that need the operating system.
-  static let pure = modules.prefix { !$0.hasPrefix("Experiments/") }.filter {
-    !["Base/System", "Protocols/Certificates", "Protocols/Policies", "Host/Processes"].contains($0)
+  static let pure = modules.prefix { !$0.hasPrefix("Reporting/") }.filter {
+    ![
+      "Base/System", "Protocols/Certificates", "Protocols/Policies", "Simulation/ScenarioLanguage", "Checking/Run",
+      "Checking/HistoryChecking", "Host/Processes", "Host/Compose",
+    ].contains($0)
   }
 
   static func layer(of module: String) -> String { String(module.prefix { $0 != "/" }) }
@@ -81,9 +84,7 @@ struct ArchitectureTests {
   @Test("Only the tools and live clusters import a program")
   func leaves() {
     for (module, imports) in Self.imports where !["Tools", "Live"].contains(Self.layer(of: module)) {
-      let programs = imports.filter { Self.layer(of: $0) == "Programs" }
-      // CClients is not a program. It embeds the files of the built-in clients.
-      #expect(Array(programs) == (module == "Host/Machine" ? ["Host/CClients"] : []), "\(module)")
+      #expect(imports.filter { Self.layer(of: $0) == "Programs" || $0 == "Host/Machine" } == [], "\(module)")
     }
   }
 
@@ -91,16 +92,16 @@ struct ArchitectureTests {
   func library() {
     let needed = Self.closure(of: "Library/Testing", Self.imports)
     #expect(needed.contains("Simulation/Kernel"))
-    #expect(needed.isDisjoint(with: ["Host/Processes", "Campaigns/Search", "Protocols/Raft"]))
+    #expect(needed.isDisjoint(with: ["Host/Processes", "Campaigns/Fuzzer", "Protocols/Raft"]))
     #expect(!needed.contains { ["Programs", "Live", "Tools"].contains(Self.layer(of: $0)) })
   }
 
-  @Test("World depends on no protocols except RPC and Storage, and reports do not depend on experiments")
+  @Test("The engine depends on no protocols except RPC and Storage, and reports do not depend on runs")
   func independentModules() {
     let protocols = Self.closure(of: "Simulation/Engine", Self.imports).filter { Self.layer(of: $0) == "Protocols" }
     #expect(protocols == ["Protocols/RPC", "Protocols/Storage"])
     #expect(!Self.closure(of: "Campaigns/Store", Self.imports).contains("Checking/Run"))
-    #expect(!Self.closure(of: "Campaigns/Search", Self.imports).contains("Reporting/Text"))
+    #expect(!Self.closure(of: "Reporting/HTML", Self.imports).contains("Checking/Run"))
   }
 
   @Test("The architecture diagram shows every module and matches the imports")
@@ -123,7 +124,7 @@ struct ArchitectureTests {
   }
 
   @Test(
-    "Code below the experiments uses no real time, randomness, concurrency or Foundation", .slow, arguments: pure)
+    "Code that a simulation runs uses no real time, randomness, concurrency or Foundation", .slow, arguments: pure)
   func nothingAmbient(target: String) throws {
     let banned = [
       "import Foundation", "import Glibc", "import Dispatch", "import Synchronization", "Date(", ".now", ".random(",

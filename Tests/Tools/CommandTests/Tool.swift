@@ -102,3 +102,19 @@ struct Tool {
     return files
   }
 }
+
+extension Tool {
+  /// Runs SQL on the store in a campaign's directory, and returns one string for each row.
+  @discardableResult
+  static func query(_ sql: String, in directory: String) throws -> [String] {
+    let script =
+      "import sqlite3, sys\nwith sqlite3.connect('results.sqlite') as c:\n for row in c.execute(sys.argv[1]): print(*row)"
+    return try run(["-c", script, sql], in: directory, program: "/usr/bin/python3").output.split(separator: "\n")
+      .map(String.init)
+  }
+
+  /// Returns the stored records of a hunt's runs, in order.
+  static func records(in directory: String) throws -> [String] {
+    try query("SELECT record FROM trials JOIN runs ON run = id ORDER BY seed", in: directory)
+  }
+}

@@ -2,7 +2,6 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineReferenceExperiments
 import FaultlineScenarioLanguage
-import FaultlineSearch
 import FaultlineTestTraits
 import Foundation
 import Testing

@@ -125,15 +125,19 @@ package struct SweepSummary: Hashable, Sendable {
   /// The worst verdict of any run, or nil if there are no runs. A pass is downgraded to inconclusive if
   /// `inconclusiveReasons` is not empty.
   package var worst: Verdict? {
-    let found = verdicts.filter { $0.value > 0 }.keys.min()
-    return found == .pass && !inconclusiveReasons.isEmpty ? .inconclusive : found
+    runs == 0 ? nil : .overall(verdicts.filter { $0.value > 0 }.keys, inconclusiveReasons: inconclusiveReasons)
   }
 
-  /// The reasons why the sweep is inconclusive: one message for each random fault that never had an effect, and one
-  /// for each expected event that never occurred.
+  /// The reasons why the sweep is inconclusive: one message for each random fault that never had an effect, for each
+  /// expected event that never occurred, and for each point without a run.
   package var inconclusiveReasons: [String] {
     idleFaults.map { "\($0): “\($1.name)” had no effect in any of \($1.runs) runs." }
       + missedMarks.map { "\($0): never reached in \(HumanFormat.count(UInt64($1.runs), "run")): \($1.name)" }
+      + untestedPoints.map { "\($0.scenario)\($0.settings.isEmpty ? "" : " with \($0.settings)"): no run finished" }
+  }
+
+  private var untestedPoints: [Point] {
+    isComplete || runs == 0 || verdicts.failing > 0 ? [] : points.filter { $0.runs == 0 }
   }
 
   /// The overall verdict of the sweep. An incomplete sweep without failures is inconclusive.

@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
@@ -20,6 +21,9 @@ struct HostConfiguration {
   /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
   private let allowedLosses: Set<String>?
   private let probes: FunctionProbes?
+  private let allowedExits: [String]
+  /// See `Scenario.syncAt`.
+  let syncAt: Instant?
 
   init(
     _ scenario: Scenario, _ cluster: MachineCluster, _ telemetry: TelemetryPlan, connectsHosts: Bool,
@@ -37,6 +41,8 @@ struct HostConfiguration {
     let needsModel = listsPoints || changesFiles || scenario.faults.contains { $0.trigger?.needsUnsynced == true }
     fileSystem = needsModel ? FileSystem(scenario.fileSystem, identifiesStates: listsPoints) : nil
     allowedLosses = scenario.allowedLosses
+    allowedExits = scenario.allowedExits
+    syncAt = scenario.syncAt
     probes = telemetry.knownBehaviors.map(FunctionProbes.init)
   }
 
@@ -56,5 +62,12 @@ struct HostConfiguration {
   /// discard that change. Returns nil if all unsynced changes may be discarded.
   func lossFilter(forHostNamed name: String) -> ((String) -> Bool)? {
     allowedLosses.map { allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
+  }
+
+  /// Whether the run continues after a process has ended in this way. See `Scenario.allowedExits`.
+  func allows(_ failure: ProcessFailure) -> Bool {
+    guard !allowedExits.isEmpty, case .program(let invariant) = failure.cause else { return false }
+    let symptom = Symptom(invariant: "\(invariant)", ofProcess: failure.detail)
+    return Symptom.isExit(symptom.id) && allowedExits.contains(where: symptom.matches)
   }
 }

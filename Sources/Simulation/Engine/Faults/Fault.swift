@@ -5,7 +5,8 @@ import FaultlinePrimitives
 /// A kind of fault: how scenarios express it, which hosts or links it affects, and what it changes.
 ///
 /// The state of a host or link is always derived from the currently active faults, so a fault has nothing to undo
-/// when it ends. To add a kind, define a type in its own file and list it in `FaultContext.kinds`.
+/// when it ends. To add a kind, define a type in its own file and list it in `FaultContext.kinds`. Hunts
+/// inject it if it also conforms to `HuntedFault`.
 package protocol Fault: Hashable, Sendable {
   /// The scenario key that selects this kind of fault, such as `crash`.
   static var key: String { get }
@@ -154,6 +155,12 @@ package struct ResolvedFault {
   package var kind: String { type(of: fault).key }
   /// Whether the fault is instantaneous and has no duration.
   package var isInstant: Bool { fault.instantName != nil }
+  /// Whether the fault takes processes down, so that they restart from their disks.
+  package var stopsProcesses: Bool {
+    var state = HostState()
+    fault.change(&state)
+    return state.isDown
+  }
 
   /// Returns a copy with each selector transformed, or nil if the transform returns nil for a required selector.
   package func mapSelectors(_ transform: (Selector) -> Selector?) -> FaultAction? {
@@ -174,13 +181,15 @@ package struct ResolvedFault {
 
   /// The hosts that each of the fault's selectors lists explicitly. The list is empty for a dynamic selector, such
   /// as `leader`.
-  package var sides: [[NodeID]] {
-    var sides: [[NodeID]] = []
+  package var sides: [[NodeID]] { selectors.map { if case .hosts(let hosts) = $0 { hosts } else { [] } } }
+
+  package var selectors: [Selector] {
+    var selectors: [Selector] = []
     _ = mapSelectors { selector in
-      if case .hosts(let hosts) = selector { sides.append(hosts) } else { sides.append([]) }
+      selectors.append(selector)
       return selector
     }
-    return sides
+    return selectors
   }
 
   /// The smaller variants of this fault to try when shrinking. Each variant omits one host from a multi-host

@@ -5,14 +5,14 @@ import FaultlinePrimitives
 package struct FaultTrigger: Hashable, Sendable {
   /// A category of system call. All categories except `send` operate on a file on disk. The order of the cases must
   /// match the corresponding C enum in `CTracer`.
-  package enum Call: String, CaseIterable, Sendable {
+  package enum Call: String, CaseIterable, Codable, Sendable {
     case write, truncate, sync, create, rename, remove, read, send
 
     /// The system calls that can change what a disk would contain after a power loss.
     package static let changes: [Call] = [.write, .truncate, .sync, .create, .rename, .remove]
   }
 
-  package enum Event: Hashable, Sendable {
+  package enum Event: Hashable, Codable, Sendable {
     case before([Call])
     case after([Call])
     /// The program wrote an output line that matches this regular expression.

@@ -167,5 +167,5 @@ extension History {
     name.utf8.allSatisfy { (48...57).contains($0) } ? "process \(name)" : name
   }
 
-  func brief(_ value: Int32) -> String { data[Int(value)].brief }
+  package func brief(_ value: Int32) -> String { data[Int(value)].brief }
 }

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineRun
-import FaultlineSearch
 import Foundation
 
 /// `faultline-lab bench`: runs the selected benchmarks.

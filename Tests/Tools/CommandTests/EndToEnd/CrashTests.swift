@@ -99,10 +99,10 @@ struct CrashTests {
       "nodes: 1, server: {command: 'test -e a && exit 1; sleep 1; touch a b c d; sleep 999'}")
     let first = try workspace.faultline("crashes", "run.yaml", "--fail-fast", "--no-report", "--jobs", "1")
     #expect(first.status == 1 && first.text.contains("were not run"), "\(first.text)")
-    #expect(try workspace.file("cause-1.yaml").isEmpty)
+    #expect(try workspace.file("finding-1.yaml").isEmpty)
     let second = try workspace.faultline("crashes", "run.yaml", "--shrink", "1ms")
     #expect(second.status == 1 && second.text.contains("have a result"), "\(second.text)")
-    #expect(try !workspace.file("cause-1.yaml").isEmpty)
+    #expect(try !workspace.file("finding-1.yaml").isEmpty)
   }
 
   @Test("A program may exit after a short write, and file size is limited")
@@ -249,7 +249,7 @@ struct CrashTests {
             == 1
         })
       _ = try Tool.run(
-        ["shrink", scenario, "--seed", "\(seed)", "--out", "small.yaml", "--budget", "10s"] + defect, in: directory)
+        ["shrink", scenario, "--seed", "\(seed)", "--out", "small.yaml", "--for", "10s"] + defect, in: directory)
       #expect(try String(contentsOfFile: "\(directory)/small.yaml", encoding: .utf8).contains("when: {"))
       #expect(try Tool.run("run", "small.yaml", "--twice", in: directory).status == 1)
     }
@@ -264,15 +264,15 @@ struct CrashTests {
     ]
     try Tool.within { directory in
       let first = try Tool.run(command + ["--shard", "1/2"], in: directory)
-      #expect(first.text.contains("; the other shards have"), "\(first.text)")
+      #expect(first.text.contains("trials were not run"), "\(first.text)")
       let whole = try Tool.run(command, in: directory)
       #expect(whole.status == 1 && whole.text.contains("trials have a result"), "\(whole.text)")
       #expect(whole.text.contains("was undone: the directory was not synced"))
-      #expect(try Tool.run("run", "results/crashes/general/cause-1.yaml", in: directory).status == 1)
+      #expect(try Tool.run("run", "results/crashes/general/finding-1.yaml", in: directory).status == 1)
       // Results from a different program are not reused.
       let fixedVersion = try Tool.run(command + ["--set", "cluster.server.environment.TWIN=twin"], in: directory)
       #expect(
-        fixedVersion.status == 0 && fixedVersion.text.contains(/Of (\d+) trials, \1 passed/), "\(fixedVersion.text)"
+        fixedVersion.status == 0 && fixedVersion.text.contains(/(\d+) runs: \1 passed/), "\(fixedVersion.text)"
       )
     }
   }

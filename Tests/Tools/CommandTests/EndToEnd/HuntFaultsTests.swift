@@ -58,7 +58,8 @@ struct HuntFaultsTests {
       "hunt: {without: [latency, link, pause, slow, crash, power, disk, clock, hold_thread]}",
       files: ["node.py": program])
     _ = try workspace.faultline("hunt", "run.yaml", "--runs", "1", "--no-report")
-    let timeout = try #require(workspace.file(".jsonl").firstMatch(of: /"timeout":(\d+)/).flatMap { Int($0.1) })
+    let record = try Tool.records(in: "\(workspace.directory)/results/hunts/run").joined()
+    let timeout = try #require(record.firstMatch(of: /"timeout":(\d+)/).flatMap { Int($0.1) })
     #expect((600_000_000...900_000_000).contains(timeout))
   }
 

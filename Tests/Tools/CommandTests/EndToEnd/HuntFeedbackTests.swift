@@ -10,11 +10,6 @@ struct HuntFeedbackTests {
     return try Tool.run(["hunt"] + scenario + arguments, in: directory)
   }
 
-  private func rows(_ file: String) throws -> [String] {
-    try String(contentsOfFile: file, encoding: .utf8).split(separator: "\n").map(String.init)
-      .filter { !$0.hasPrefix(#"{"inputs""#) }
-  }
-
   @Test(
     "A hunt targets new behavior and finds a bug with a narrow time window",
     arguments: [("file", 1), ("recovery", 2), ("line", 1), ("function", 1)])
@@ -35,7 +30,8 @@ struct HuntFeedbackTests {
       let result = try hunt(
         defect, "--runs", "40", "--set", "cluster.server.environment.TWIN=twin", "--out", "h", in: directory)
       #expect(result.status == 0, "\(result.text)")
-      let unreached = try rows("\(directory)/h/unreached.txt")
+      let unreached = try String(contentsOfFile: "\(directory)/h/unreached-windows.txt", encoding: .utf8).split(
+        separator: "\n")
       #expect(unreached.contains("windows use_lease") && !unreached.contains("windows recover"))
     }
   }
@@ -47,9 +43,9 @@ struct HuntFeedbackTests {
       for _ in 1...2 {
         _ = try hunt("recovery", "--runs", "12", "--jobs", "4", "--no-report", "--out", "later", in: directory)
       }
-      let whole = try rows("\(directory)/whole/trials-1-of-1.jsonl")
-      #expect(whole.count == 24 && whole.contains { $0.contains(#""aim""#) })
-      #expect(try rows("\(directory)/later/trials-1-of-1.jsonl") == whole)
+      let whole = try Tool.records(in: "\(directory)/whole")
+      #expect(whole.count == 24 && whole.contains { $0.contains(#""targetBehavior""#) })
+      #expect(try Tool.records(in: "\(directory)/later") == whole)
     }
   }
 
@@ -58,7 +54,7 @@ struct HuntFeedbackTests {
     try Tool.within { directory in
       _ = try hunt("line", "--runs", "12", "--shard", "2/2", "--no-report", "--out", "h", in: directory)
       _ = try hunt("line", "--runs", "12", "--no-report", "--out", "h", in: directory)
-      let behaviors = try ["2-of-2", "1-of-1"].flatMap { try rows("\(directory)/h/trials-\($0).jsonl") }.flatMap {
+      let behaviors = try Tool.records(in: "\(directory)/h").flatMap {
         row in
         row.firstMatch(of: /"behaviors":\[([\d,]*)\]/)?.1.split(separator: ",") ?? []
       }
@@ -75,7 +71,9 @@ struct HuntFeedbackTests {
       """
     let workspace = try Workspace("nodes: 1, server: {command: sh /scenario/node.sh}", files: ["node.sh": script])
     _ = try workspace.faultline("hunt", "run.yaml", "--runs", "40", "--no-report")
-    let scores = try workspace.file(".jsonl").matches(of: /"score":(\d+)/).compactMap { Int($0.1) }
+    let scores = try Tool.records(in: "\(workspace.directory)/results/hunts/run").joined().matches(
+      of: /"score":(\d+)/
+    ).compactMap { Int($0.1) }
     #expect(scores.count >= 2 && scores == Set(scores).sorted(), "\(scores)")
   }
 
@@ -94,7 +92,7 @@ struct HuntFeedbackTests {
     try Tool.within { directory in
       let result = try hunt("file", "--set", "cluster.server.command=/bin/false", "--runs", "50", in: directory)
       #expect(result.status == 1 && result.text.contains(", 0 runs."), "\(result.text)")
-      #expect(result.text.contains("(without any fault)") && !result.text.contains("A longer hunt"))
+      #expect(result.text.contains("(without any fault)"))
     }
   }
 

@@ -12,11 +12,7 @@ struct HuntTests {
   }
 
   private func trials(_ part: String, in directory: String) throws -> [String] {
-    try Tool.files(in: "\(directory)/\(part)").filter { $0.key.contains("trials-") }.values
-      .flatMap { String(decoding: $0, as: UTF8.self).split(separator: "\n") }
-      .map { try Tool.object(String($0)) }.map {
-        "\($0["trial"] ?? "") \($0["verdict"] ?? "") \($0["sentence"] ?? "")"
-      }.sorted()
+    try Tool.query("SELECT seed, verdict, events, sentence FROM runs ORDER BY seed", in: "\(directory)/\(part)")
   }
 
   @Test(
@@ -46,16 +42,17 @@ struct HuntTests {
     }
   }
 
-  @Test("A hunt reports damaged rows and rejects a directory that another hunt is using")
+  @Test("A hunt reports a damaged store, and rejects a directory that another campaign is using")
   func storedRows() throws {
     try Tool.within { directory in
       let arguments = ["hunt", Tool.leaderCrash, "--runs", "2", "--out", "h"]
       try Tool.run(arguments, in: directory)
-      try Tool.run(["-i", "1s/trial/trail/", "h/trials-1-of-1.jsonl"], in: directory, program: "/bin/sed")
-      #expect(try Tool.run(arguments, in: directory).text.contains("1 damaged row"))
-      let second = try Tool.run(
-        ["h/.lock-1-of-1", Tool.path] + arguments, in: directory, program: "/usr/bin/flock")
-      #expect(second.status == 74 && second.text.contains("another `hunt`"), "\(second.text)")
+      try Tool.query(#"UPDATE trials SET record = replace(record, '"point":0', '"point":7')"#, in: "\(directory)/h")
+      let damaged = try Tool.run(arguments, in: directory)
+      #expect(damaged.status == 65 && damaged.errors.contains("is damaged: the record of run 1"), "\(damaged.text)")
+      #expect(try Tool.run(arguments + ["--fresh"], in: directory).status == 0)
+      let second = try Tool.run(["h", Tool.path] + arguments, in: directory, program: "/usr/bin/flock")
+      #expect(second.status == 74 && second.text.contains("another campaign"), "\(second.text)")
     }
   }
 
@@ -66,8 +63,9 @@ struct HuntTests {
       _ = try hunt(path, "--runs", "12", "--jobs", "1", "--out", "whole", in: directory)
       for _ in 1...2 { _ = try hunt(path, "--runs", "6", "--jobs", "3", "--out", "later", in: directory) }
       for part in 1...2 {
-        _ = try hunt(path, "--runs", "6", "--shard", "\(part)/2", "--out", "parts", in: directory)
+        _ = try hunt(path, "--runs", "6", "--shard", "\(part)/2", "--out", "p\(part)", in: directory)
       }
+      try Tool.run("merge", "p1", "p2", "--out", "parts", in: directory)
       let whole = try trials("whole", in: directory)
       #expect(
         try whole.count == 12 && trials("later", in: directory) == whole && trials("parts", in: directory) == whole)
@@ -78,14 +76,15 @@ struct HuntTests {
     }
   }
 
-  @Test("After a change, previously failed runs are rerun before new ones")
+  @Test("After a change, a known finding is rechecked first, and is not shrunk again")
   func changed() throws {
     try Tool.within { directory in
-      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", in: directory)
-      let failed = try trials("h", in: directory).count
-      _ = try hunt(Self.lazy, "--runs", "2", "--set", "description=other", "--out", "h", in: directory)
+      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--shrink", "5m", "--out", "h", in: directory)
+      let later = try hunt(Self.lazy, "--runs", "1", "--seed", "99", "--shrink", "1ms", "--out", "h", in: directory)
       #expect(
-        try Set(trials("h", in: directory).map { Int($0.prefix(while: \.isNumber)) }) == [failed, failed + 1])
+        later.status == 1 && later.output.contains("[open]") && !later.output.contains("timed out"), "\(later.text)"
+      )
+      #expect(try Tool.records(in: "\(directory)/h").first?.contains(#""recheck""#) == true)
     }
   }
 
@@ -95,9 +94,9 @@ struct HuntTests {
       let search = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: directory)
       #expect(search.status == 1)
       let early = try hunt(Self.lazy, "--runs", "0", "--set", "description=other", in: directory)
-      #expect(early.status == 2 && early.output.contains("not been rerun yet"), "\(early.text)")
+      #expect(early.status == 2 && early.output.contains("not confirmed as fixed"), "\(early.text)")
       let narrow = try hunt(Self.lazy, "--runs", "5", "--set", "hunt={without: [crash, power]}", in: directory)
-      #expect(narrow.status == 0, "\(narrow.text)")
+      #expect(narrow.status == 0 && narrow.output.contains("no longer allows its faults"), "\(narrow.text)")
     }
   }
 
@@ -124,22 +123,10 @@ struct HuntTests {
 
   @Test("A finding that has not been shrunk lists only its last faults")
   func manyFaults() throws {
-    let options = ["--set", "hunt={without: [power]}", "--seed", "2", "--runs", "1", "--shrink", "1ms"]
+    let options = ["--set", "hunt={without: [power]}", "--seed", "1", "--runs", "1", "--shrink", "1ms"]
     let result = try Tool.within { try Tool.run(["hunt"] + Self.lazy + options, in: $0) }
     #expect(result.output.contains("earlier faults, and then:"), "\(result.text)")
     #expect(result.output.count { $0 == "↯" } == 12)
-  }
-
-  @Test("A damaged row is skipped")
-  func damaged() throws {
-    try Tool.within { directory in
-      _ = try hunt([Tool.leaderCrash], "--runs", "3", "--out", "h", in: directory)
-      let file = "\(directory)/h/trials-1-of-1.jsonl"
-      let text = try String(contentsOfFile: file, encoding: .utf8).replacing(
-        #""point":0"#, with: #""point":7"#, maxReplacements: 1)
-      try text.write(toFile: file, atomically: true, encoding: .utf8)
-      #expect(try hunt([Tool.leaderCrash], "--runs", "5", "--out", "h", in: directory).text.contains("7 passed"))
-    }
   }
 
   @Test("A scenario can exclude faults that its program does not tolerate")
@@ -188,10 +175,13 @@ struct HuntTests {
       process.arguments = ["hunt", "--fail-fast", "--out", directory, "--set", "duration=10m"] + Self.lazy
       (process.standardOutput, process.standardError) = (output, errors)
       try process.run()
-      // The counts are printed when the search is over.
-      var text = output.fileHandleForReading.availableData
+      // The duration of the search is printed just before shrinking begins.
+      var log = Data()
+      while !String(decoding: log, as: UTF8.self).contains("The search took"), process.isRunning {
+        log += errors.fileHandleForReading.availableData
+      }
       process.interrupt()
-      text += output.fileHandleForReading.readDataToEndOfFile()
+      let text = output.fileHandleForReading.readDataToEndOfFile()
       process.waitUntilExit()
       #expect(process.terminationStatus == 130)
       #expect(!String(decoding: text, as: UTF8.self).contains("Nothing was found"))

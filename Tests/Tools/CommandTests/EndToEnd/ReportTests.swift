@@ -191,7 +191,7 @@ struct ReportTests {
   func shrunk() throws {
     try Self.withRun("--set", "expect=[{measure: leader_changes, at_most: 0}]") { run in
       #expect(!(try Self.page(run).contains("smallest scenario")))
-      let result = try Tool.run("shrink", run, "--budget", "5s")
+      let result = try Tool.run("shrink", run, "--for", "5s")
       #expect(result.status == 0 && result.output.contains("./faultline report \(run) adds it to the run's report"))
       #expect(try Tool.run("report", run).status == 0)
       let small = try String(contentsOfFile: "\(run)/smallest.yaml", encoding: .utf8)

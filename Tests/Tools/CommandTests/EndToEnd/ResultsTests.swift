@@ -73,7 +73,7 @@ struct ResultsTests {
     "Usage errors of `sweep` exit with 64",
     arguments: [
       ["--shard", "3"], ["--shard", "a/b"], ["--timeout", "60"], ["--timeout", "0s"], ["--memory", "4"],
-      ["--memory", "1MiB"], ["--budget", "soon"], ["--jobs", "0"], ["--seeds", "1..9223372036854775808"],
+      ["--memory", "1MiB"], ["--for", "soon"], ["--jobs", "0"], ["--seeds", "1..9223372036854775808"],
     ])
   func usage(arguments: [String]) throws {
     try SweepFixture.within { (directory: String) throws -> Void in

@@ -85,7 +85,7 @@ struct SecurityTests {
   @Test(
     "No command writes through a symlink",
     arguments: [
-      ("hunt --runs 1", "results/hunts/p/trials-1-of-1.jsonl", "file"), ("hunt --runs 1", "results", ""),
+      ("hunt --runs 1", "results/hunts/p/results.sqlite", "file"), ("hunt --runs 1", "results", ""),
       ("run", "results/runs/p", ""), ("run", "results/runs/p/1-unfinished/output.log", "file"),
       ("run --junit out/junit.xml", "out/junit.xml", "file"), ("sweep --out out", "out/results.sqlite", "new"),
       ("sweep --out out/inner", "out", ""),

@@ -95,7 +95,7 @@ struct SlurmTests {
     #expect(try sweep("exit 1") == 1)
   }
 
-  @Test("A hunt with Slurm has the same runs as a local hunt, and reports a lost shard")
+  @Test("A hunt with Slurm has the same runs as a local hunt, even if a shard is lost once")
   func hunt() throws {
     try SweepFixture.within { (directory: String) throws -> Void in
       let slurm = try FakeSlurm(in: directory)
@@ -104,9 +104,9 @@ struct SlurmTests {
       #expect(result.status == 0 && !result.errors.contains("warning"), "\(result.text)")
       #expect(try result.output == Tool.run(hunt + ["\(directory)/b"]).output)
       try slurm.lose(2, times: 1)
-      #expect(try slurm.run(hunt + ["\(directory)/c", "--shards", "3"]).errors.contains("shard 2 added no run"))
-      for part in 1...3 { try slurm.lose(part, times: 1) }
-      #expect(try slurm.run(hunt + ["\(directory)/d", "--shards", "3"]).status == 2)
+      #expect(try slurm.run(hunt + ["\(directory)/c", "--shards", "3"]).output == result.output)
+      try slurm.lose(2, times: 2)
+      #expect(try slurm.run(hunt + ["\(directory)/d", "--shards", "3"]).status == 70)
     }
   }
 
@@ -122,10 +122,11 @@ struct SlurmTests {
       try slurm.lose(3, times: 2)
       let gone = try slurm.sweep("--out", "\(directory)/b", "--shards", "3")
       #expect(gone.status == 70 && gone.errors.contains("\(directory)/b/parts/3"))
-      #expect(!FileManager.default.fileExists(atPath: "\(directory)/b/results.sqlite"))
-      // Finished shards are kept, and the same command runs only the missing one.
+      #expect(try Tool.run("results", "\(directory)/b").status == 2)
+      // Finished shards are kept, and the same command completes the sweep.
+      #expect(try Tool.query("SELECT count(*) FROM runs", in: "\(directory)/b/parts/1") == ["14"])
       let later = try slurm.sweep("--out", "\(directory)/b", "--shards", "3", "--quiet")
-      #expect(later.status == 0 && slurm.calls.contains { $0.contains("--array=3 ") })
+      #expect(later.status == 0)
     }
   }
 
@@ -143,7 +144,7 @@ struct SlurmTests {
   func rejections() throws {
     try SweepFixture.within { (directory: String) throws -> Void in
       let scenario = "\(directory)/quick.yaml"
-      for arguments in [["--shard", "1/2"], ["--jobs", "2"], ["--budget", "1s"], ["--shards", "0"]] {
+      for arguments in [["--shard", "1/2"], ["--jobs", "2"], ["--shards", "0"]] {
         #expect(
           try Tool.run(["sweep", scenario, "--out", directory, "--engine", "slurm"] + arguments).status == 64)
       }

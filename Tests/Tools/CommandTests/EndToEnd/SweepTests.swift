@@ -217,11 +217,11 @@ struct SweepTests {
       #expect(try Tool.object(fast.output)["runs"] as? Int ?? 4_000 < 2_000)
       let short = try Tool.run(
         "sweep", "\(directory)/quick.yaml", "--seeds", "1..100000", "--out", "\(directory)/b", "--format", "json",
-        "--budget",
+        "--for",
         "1500ms")
       let runs = try Tool.object(short.output)["runs"] as? Int ?? 0
       #expect(short.status == 0 && runs > 0 && runs < 200_000)
-      #expect(short.errors.contains("budget"))
+      #expect(short.errors.contains("The time limit is reached"))
     }
   }
 

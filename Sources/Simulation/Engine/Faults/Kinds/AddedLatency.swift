@@ -53,3 +53,21 @@ extension FaultAction {
     FaultAction(AddedLatency(from: from, to: to, added: add))
   }
 }
+
+// MARK: - Hunts
+
+extension AddedLatency: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: space.isSingleNode ? 1 : 3) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    let delay = source.draws.happens(.fullDelay) ? length : source.draws.time(length / 16, length)
+    let (from, to) = source.links(of: source.widened(target))
+    return [.latency(from: from, to: to, add: delay)]
+  }
+
+  package func mutated(_ draws: Draws) -> AddedLatency {
+    AddedLatency(from: from, to: to, added: draws.time(added / 2, added * 3 / 2))
+  }
+}

@@ -98,3 +98,20 @@ extension FaultAction {
     FaultAction(ClockFault(hosts: hosts, change: change))
   }
 }
+
+// MARK: - Hunts
+
+extension ClockFault: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    HuntTraits(weight: space.drift > 0 ? 4 : 1, .cumulative)
+  }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    if source.space.drift > 0, source.draws.happens(.clockDrift) { return source.drift(on: target) }
+    guard source.clockStep > .zero else { return [] }
+    let step = source.draws.time(source.clockStep / 2, source.clockStep)
+    return [.clock(target, .step(source.draws.one(of: [step, .zero - step])))]
+  }
+}

@@ -142,3 +142,45 @@ extension FaultAction {
   }
   package static func wipe(_ hosts: Selector) -> FaultAction { FaultAction(Wipe(hosts: hosts)) }
 }
+
+// MARK: - Hunts
+
+extension Crash: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    HuntTraits(weight: 3, .immediate, trigger: .sometimes)
+  }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    [.crash(source.widened(target))]
+  }
+}
+
+extension PowerLoss: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    HuntTraits(weight: space.isSingleNode ? 8 : 4, .immediate, trigger: .sometimes)
+  }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    [.power(source.widened(target))]
+  }
+
+  /// Lets the run's seed choose which changes survive.
+  package func mutated(_ draws: Draws) -> PowerLoss { PowerLoss(hosts: hosts) }
+
+  package var simplified: [PowerLoss] { survival == .nothing ? [] : [PowerLoss(hosts: hosts, survival: .nothing)] }
+}
+
+extension Wipe: HuntedFault {
+  package static var isDestructive: Bool { true }
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: 3) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    [.wipe(target)]
+  }
+}

@@ -96,7 +96,58 @@ extension FaultAction {
   package static func disk(_ hosts: Selector, _ change: DiskChange) -> FaultAction {
     FaultAction(DiskFault(hosts: hosts, change: change))
   }
+  package static func disk<Value>(_ hosts: Selector, _ setting: WritableKeyPath<DiskChange, Value?>, _ value: Value)
+    -> FaultAction
+  {
+    var change = DiskChange()
+    change[keyPath: setting] = value
+    return disk(hosts, change)
+  }
+  package static func slowSyncs(_ hosts: Selector, taking time: Nanoseconds) -> FaultAction {
+    disk(hosts, \.sync, .constant(time))
+  }
+  package static func stalledDisk(_ hosts: Selector) -> FaultAction { disk(hosts, \.stalls, true) }
   package static func damage(_ hosts: Selector, records: Int) -> FaultAction {
     FaultAction(Damage(hosts: hosts, records: records))
   }
+}
+
+// MARK: - Hunts
+
+extension DiskFault: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: 1) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    let hosts = source.widened(target)
+    let sync = source.draws.time(length / 200, length / 2)
+    return [source.draws.one(of: [.slowSyncs(hosts, taking: sync), .stalledDisk(hosts)])]
+  }
+
+  package func mutated(_ draws: Draws) -> DiskFault {
+    guard case .constant(let sync)? = change.sync else { return self }
+    var fault = self
+    fault.change.sync = .constant(draws.time(sync / 2, sync * 3 / 2))
+    return fault
+  }
+}
+
+extension Damage: HuntedFault {
+  package static var isDestructive: Bool { true }
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: 3, revealedBy: .crash) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    var damage = Damage(hosts: target, records: 1)
+    // Client data is usually in the files that a server writes most often.
+    let files = source.writtenFiles
+    if !files.isEmpty, source.draws.happens(.damagesBusyFile) {
+      damage.path = files[source.draws.index(weighted: files.map { Double($0.count) })].path
+    }
+    return [FaultAction(damage)]
+  }
+
+  package var simplified: [Damage] { records > 1 ? [Damage(hosts: hosts, records: 1, path: path, kind: kind)] : [] }
 }

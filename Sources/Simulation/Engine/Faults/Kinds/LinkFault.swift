@@ -114,3 +114,41 @@ extension FaultAction {
     FaultAction(LinkFault(from: from, to: to, change: change))
   }
 }
+
+// MARK: - Hunts
+
+extension LinkFault: HuntedFault {
+  private static let maxPercentage = 30
+
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    HuntTraits(weight: space.isSingleNode ? 1 : 3, .mild)
+  }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    let draws = source.draws
+    func share() -> Ratio { Ratio(UInt64(draws.logarithmic(1...maxPercentage)), 100) }
+    let isEverywhere = !source.space.targetsMinority && draws.happens(.allLinks)
+    let (from, to) = isEverywhere ? (.all, .all) : source.links(of: source.widened(target))
+    let longest = draws.time(source.timeScale / 30, source.timeScale)
+    let delays = Distribution.uniform(source.timeScale / 1_000, longest)
+    var change = LinkChange()
+    if source.space.hasDatagrams {
+      change.loss = share()
+      change.duplication = share()
+      change.reordering = share()
+      change.reorderDelay = delays
+    } else {
+      change[keyPath: draws.one(of: [\LinkChange.drop, \LinkChange.loss])] = share()
+    }
+    if draws.happens(.linkLatency) { change.latency = delays }
+    return [.link(from: from, to: to, change)]
+  }
+
+  package var simplified: [LinkFault] {
+    var simpler = self
+    simpler.change.latency = nil
+    return change.latency == nil ? [] : [simpler]
+  }
+}

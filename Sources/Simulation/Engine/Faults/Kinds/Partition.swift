@@ -307,3 +307,30 @@ extension FaultAction {
     FaultAction(Partition(shape: shape, holds: hold, flap: flap))
   }
 }
+
+// MARK: - Hunts
+
+extension Partition: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: space.isSingleNode ? 1 : 5) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    let (from, to) = source.links(of: target)
+    let nodes = source.space.hosts.nodes.count
+    var shapes: [PartitionShape] = [.oneWay(from: from, to: to), .oneWay(from: from, to: to)]
+    if nodes > 1 { shapes += [.isolate(target), .isolate(target)] }
+    if source.space.targetsMinority {
+      shapes.append(.isolate(.hosts(source.victims)))
+    } else {
+      shapes += (nodes > 1 ? [.halves] : []) + (nodes > 2 ? [.bridge] : [])
+    }
+    return [
+      FaultAction(Partition(shape: source.draws.one(of: shapes), holds: source.draws.happens(.partitionHolds)))
+    ]
+  }
+
+  package func mutated(_ draws: Draws) -> Partition { Partition(shape: shape, holds: !holds, flap: flap) }
+
+  package var simplified: [Partition] { holds || flap != nil ? [Partition(shape: shape, holds: false)] : [] }
+}

@@ -54,3 +54,31 @@ extension FaultAction {
     FaultAction(Slow(hosts: hosts, each: each))
   }
 }
+
+// MARK: - Hunts
+
+extension Pause: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    space.clientsHoldState ? HuntTraits(weight: 10, .mild) : HuntTraits(weight: space.isSingleNode ? 1 : 3)
+  }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    let space = source.space
+    let canPauseClients = space.hosts.clients > 1 && !space.sparesClients
+    let pausesClients =
+      canPauseClients && source.draws.happens(space.clientsHoldState ? .pausesLockHolders : .pausesClients)
+    return [.pause(pausesClients ? source.laterClients : target)]
+  }
+}
+
+extension Slow: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: 1) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    [.slow(target, each: .constant(source.draws.time(.microseconds(100), .milliseconds(5))))]
+  }
+}

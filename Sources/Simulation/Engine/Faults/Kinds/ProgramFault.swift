@@ -82,3 +82,43 @@ extension FaultContext {
     throw field.keyError("this key requires a real program, but '\(hosts.program.name)' is simulated; remove it")
   }
 }
+
+// MARK: - Hunts
+
+extension HoldThread: HuntedFault {
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    space.isReal ? HuntTraits(weight: space.isSingleNode ? 3 : 1, .immediate, trigger: .always) : nil
+  }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    [FaultAction(HoldThread(hosts: target))]
+  }
+}
+
+extension CallError: HuntedFault {
+  package static var isDestructive: Bool { true }
+  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: 3, revealedBy: .power) }
+
+  package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
+    -> [FaultAction]
+  {
+    guard source.space.isReal else {
+      // A simulated program makes no system calls, so its disk fails instead.
+      return [.disk(source.widened(target), \.failure, Ratio(UInt64(source.draws.logarithmic(2...50)), 100))]
+    }
+    let failures: [(FaultTrigger.Call, Outcome)] = [
+      (.write, .inputOutput), (.write, .short), (.sync, .inputOutput), (.sync, .inputOutput),
+      (.rename, .inputOutput), (.create, .inputOutput),
+    ]
+    let (call, outcome) = source.draws.one(of: failures)
+    return [FaultAction(CallError(hosts: target, calls: [call], outcome: outcome))]
+  }
+}
+
+extension FaultAction {
+  package static func callError(_ hosts: Selector, _ call: FaultTrigger.Call, path: String) -> FaultAction {
+    FaultAction(CallError(hosts: hosts, calls: [call], path: path))
+  }
+}

@@ -1,0 +1,142 @@
+import FaultlineEngine
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineRun
+import FaultlineScenarios
+
+/// One run of a hunt, before its faults are generated. Workers generate them, so that this takes no time from the
+/// scheduler.
+package struct FuzzJob: Codable, Sendable {
+  enum Recipe: Codable {
+    case baseline, random
+    case pattern(FaultPattern)
+    case healing(HealingPattern)
+    case mutation(Corpus.Entry)
+    /// A schedule of an earlier version of the program.
+    case replay(StoredTrial)
+    case nearby(StoredTrial)
+  }
+
+  /// The 1-based number of the run; 0 for the baseline run.
+  package let number: Int
+  /// The index of the sweep point.
+  package let point: Int
+  let recipe: Recipe
+  /// The seed for generating the faults.
+  let seed: UInt64
+  /// Nil if the run collects no coverage.
+  var knowledge: Knowledge?
+  var isStartDurable = false
+  var avoidedKinds: [String] = []
+  var allowedExits: [String] = []
+  /// The ID of the finding that the run rechecks.
+  package internal(set) var recheck: String?
+  /// The maximum number of events.
+  var budget = Run.defaultBudget
+
+  init(number: Int, point: Int, _ recipe: Recipe, seed: UInt64) {
+    self.number = number
+    self.point = point
+    self.recipe = recipe
+    self.seed = seed
+  }
+
+  /// Returns the job of the run without faults at the first sweep point.
+  package static func baseline(isGuided: Bool) -> FuzzJob {
+    var job = FuzzJob(number: 0, point: 0, .baseline, seed: 0)
+    job.knowledge = isGuided ? Knowledge() : nil
+    return job
+  }
+
+  /// Returns a job whose schedule is close to `trial`. Each `index` gives another schedule.
+  package static func nearby(_ trial: StoredTrial, index: Int, budget: UInt64) -> FuzzJob {
+    var job = FuzzJob(number: 0, point: 0, .nearby(trial), seed: UInt64(index))
+    job.budget = budget
+    return job
+  }
+
+  /// Generates the run's faults.
+  ///
+  /// - Throws: `ScenarioError` if a stored schedule does not fit the scenario.
+  package func trial(at whole: HuntPoint) throws -> HuntTrial {
+    var point = whole
+    point.kinds.removeAll { avoidedKinds.contains($0.name) }
+    if point.kinds.isEmpty { point.kinds = whole.kinds }
+    let draws = Draws(seed: seed, stream: 0, odds: point.plan.odds)
+    var setup = TrialSetup()
+    setup.environment = draws.word()
+    setup.isStartDurable = isStartDurable
+    func build(_ generate: (ScheduleBuilder) -> Void) -> HuntTrial {
+      let schedule = ScheduleBuilder(point, setup, knowledge ?? Knowledge(), draws)
+      generate(schedule)
+      schedule.stopClientsThatOnlyWrite()
+      return schedule.trial
+    }
+    var trial: HuntTrial
+    switch recipe {
+    case .baseline: trial = HuntTrial()
+    case .random: trial = build { RandomFaults(schedule: $0).generate() }
+    case .pattern(let pattern):
+      trial = build { PatternFaults(schedule: $0).repeatPattern(pattern, isLong: point.isReal) }
+    case .healing(let pattern): trial = build { HealingFaults($0).add(pattern, isLong: point.isReal) }
+    case .replay(let stored): trial = point.fitted(try stored.trial(at: point))
+    case .nearby(let stored):
+      trial = NearbyMutator(point: point, draws: draws).variation(of: try stored.trial(at: point))
+    case .mutation(let entry):
+      let parent = try entry.trial.trial(at: point)
+      // The baseline run has no environment. It gets one, because other runs reach the same sites.
+      if parent.setup.environment != nil || !parent.faults.isEmpty || entry.site.kind == .progress {
+        setup = parent.setup
+      }
+      trial = build { SiteMutator(schedule: $0, site: entry.site).mutate(parent, tries: entry.tries) }
+    }
+    trial.setup.allowedExits = Set(trial.setup.allowedExits + allowedExits).subtracting([recheck ?? ""]).sorted()
+    return trial
+  }
+
+  /// Generates the faults, performs the run, and evaluates it.
+  ///
+  /// - Throws: `Interrupted` if `shouldContinue` returned false.
+  package func perform(at point: HuntPoint, while shouldContinue: @escaping () -> Bool = { true }) throws -> (
+    result: RunResult, record: TrialRecord
+  ) {
+    let trial = try trial(at: point)
+    var telemetry = TelemetryPlan.off
+    telemetry.knownBehaviors = knowledge?.behaviors
+    var run = Run(point.scenario(of: trial), telemetry: telemetry, budget: budget, digests: trial.faults.isEmpty)
+    run.requiredFaults = .none
+    let result = try run.perform(progress: { _ in shouldContinue() })
+    var record = TrialRecord(result, symptoms: try run.symptoms(of: result, while: shouldContinue))
+    record.recheck = recheck
+    var feedback = RunFeedback(result, of: trial, at: point, number: self.point, known: knowledge?.behaviors ?? [])
+    if case .mutation(let entry) = recipe { feedback.targetBehavior = entry.site.behavior }
+    if !point.canMutate(trial) { for index in feedback.sites.indices { feedback.sites[index].moments = [] } }
+    record.feedback = feedback
+    if record.verdict != .pass {
+      record.schedule = StoredTrial(trial, at: point)
+    } else if feedback.hasSites {
+      record.schedule = StoredTrial(trial.asRun(in: result), at: point)
+    }
+    return (result, record)
+  }
+}
+
+extension Run {
+  /// Returns the symptoms of this run's result. If the history does not show whether a write was lost or only read too
+  /// late, repeats the run with clients that stop at the failure, so that the final reads decide.
+  package func symptoms(of result: RunResult, while shouldContinue: @escaping () -> Bool) throws -> [Symptom] {
+    let symptoms = result.symptoms
+    guard symptoms.first?.alternative != nil, scenario.workload?.hasFinalReads == true,
+      let failure = result.failedAt
+    else {
+      return symptoms
+    }
+    var shorter = scenario
+    shorter.stopClients(at: .zero + (failure - result.recording.readyAt))
+    var run = Run(shorter, seed: seed, telemetry: .off, budget: budget, digests: false)
+    run.requiredFaults = .none
+    let tested = try run.perform(progress: { _ in shouldContinue() }).symptoms.first
+    guard let tested, tested.alternative == nil, symptoms[0].matches(tested.id) else { return symptoms }
+    return [Symptom(tested.id)] + symptoms.dropFirst()
+  }
+}

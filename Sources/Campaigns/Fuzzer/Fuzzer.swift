@@ -1,0 +1,138 @@
+import FaultlineEngine
+import FaultlineExecutor
+import FaultlineOutcomes
+import FaultlineRun
+import FaultlineScenarios
+
+/// Proposes the runs of a hunt. It combines the scheduler, the corpora and the novelty filter, and rechecks known findings.
+///
+/// When a run is planned, the most recent eighth of the earlier runs is ignored, even if those runs have finished. This
+/// makes a hunt deterministic on any number of cores.
+package struct Fuzzer {
+  private static let maxRunsInFlight = 512
+  /// While findings are being rechecked, one of this many runs still belongs to the search.
+  private static let searchInterval = 4
+
+  package var rechecks: [Recheck] = []
+  /// The schedules of an earlier version of the program that remain to be replayed, each with its sweep point.
+  package var inherited: [(point: Int, trial: StoredTrial)] = []
+  /// The IDs of the findings that the user has accepted.
+  package var accepted: Set<String> = []
+  /// The number of runs that the search may still make. Rechecks do not count.
+  package var runsLeft = Int.max
+  /// The number of events after which a run is aborted.
+  package let budget: UInt64
+
+  private let scheduler: Scheduler
+  private let odds: Odds
+  package let isGuided: Bool
+  private let shard: Shard
+  private var corpora: [Corpus]
+  private var novelty = NoveltyFilter()
+  /// The IDs of the exits that have ended a run.
+  private var knownExits: Set<String> = []
+  /// The runs that have finished, but may not influence the search yet.
+  private var unlearned: ArraySlice<TrialRecord> = []
+  private var startedCount = 0
+  private var learnedCount = 0
+  /// The number of stored runs, which the rechecks have seen at the start.
+  private var resumedCount = 0
+  private var nextNumber: Int
+
+  package var behaviorCount: Int { novelty.behaviors.count }
+
+  /// Creates a fuzzer, and removes from the baseline's record what it does not need.
+  ///
+  /// - Parameter isGuided: whether earlier runs guide the search. Otherwise each run depends only on its number.
+  package init(
+    _ points: [HuntPoint], seed: UInt64, isGuided: Bool, shard: Shard = .whole,
+    baseline: inout (result: RunResult, record: TrialRecord)
+  ) {
+    self.isGuided = isGuided
+    self.shard = shard
+    scheduler = Scheduler(points, seed: seed)
+    odds = points[0].plan.odds
+    corpora = points.map { _ in Corpus() }
+    nextNumber = shard.number
+    let result = baseline.result
+    // Real programs may use the settle limit twice: once to settle and once for the final reads.
+    let settling =
+      result.recovery == nil ? 0 : 2 * result.scenario.settle.limit.count / max(1, result.end.nanoseconds)
+    budget = max(result.events * UInt64(30 + min(settling, 10_000)), 1_000_000)
+    reduce(&baseline.record)
+    learn(baseline.record)
+  }
+
+  /// Continues after the stored runs of the same version, which may include those of other shards.
+  package mutating func resume(after runs: [(number: Int, record: TrialRecord)]) {
+    for (number, record) in runs {
+      if let feedback = record.feedback { novelty.add(feedback) }
+      unlearned.append(record)
+      while nextNumber <= number { nextNumber += shard.count }
+    }
+    startedCount += runs.count
+    for index in rechecks.indices { for run in runs { rechecks[index].observe(run.record) } }
+    resumedCount = startedCount
+  }
+
+  package mutating func next() -> FuzzJob? {
+    let isIdle = learnedCount + unlearned.count == startedCount
+    // Once the search is over, nothing is gained by ignoring results.
+    let lag = runsLeft == 0 && isIdle ? 0 : min(3 + startedCount / 8, Self.maxRunsInFlight)
+    while learnedCount < startedCount - lag {
+      guard let record = unlearned.popFirst() else { return nil }
+      learn(record)
+      if learnedCount >= resumedCount { for index in rechecks.indices { rechecks[index].observe(record) } }
+      learnedCount += 1
+    }
+    guard var job = nextRecheck() ?? nextOfSearch() else { return nil }
+    job.budget = budget
+    if isGuided { job.knowledge = corpora[job.point].knowledge }
+    let draws = Draws(seed: job.seed, stream: 1, odds: odds)
+    job.allowedExits = knownExits.union(accepted.filter(Symptom.isExit)).sorted().filter {
+      accepted.contains($0) || isGuided && draws.happens(.restartAfterKnownExit)
+    }
+    startedCount += 1
+    nextNumber += shard.count
+    return job
+  }
+
+  private mutating func nextRecheck() -> FuzzJob? {
+    let due = rechecks.indices.filter { rechecks[$0].isDue }
+    let isTurnOfSearch = runsLeft > 0 && (startedCount + 1).isMultiple(of: Self.searchInterval)
+    guard !due.isEmpty, !isTurnOfSearch else { return nil }
+    return rechecks[due[(startedCount - startedCount / Self.searchInterval) % due.count]].job(nextNumber)
+  }
+
+  private mutating func nextOfSearch() -> FuzzJob? {
+    guard runsLeft > 0 else { return nil }
+    runsLeft -= 1
+    // A large corpus must leave time for new runs.
+    if startedCount % 2 == 1, let (point, trial) = inherited.popLast() {
+      return FuzzJob(number: nextNumber, point: point, .replay(trial), seed: 0)
+    }
+    return scheduler.job(nextNumber, isGuided ? corpora : nil)
+  }
+
+  /// Takes the record of the next run, and removes from it what earlier runs have already shown.
+  package mutating func add(_ record: inout TrialRecord) {
+    reduce(&record)
+    unlearned.append(record)
+  }
+
+  private mutating func reduce(_ record: inout TrialRecord) {
+    guard var feedback = record.feedback else { return }
+    novelty.reduce(&feedback)
+    novelty.add(feedback)
+    record.feedback = feedback
+    if record.verdict == .pass, !feedback.hasSites { record.schedule = nil }
+  }
+
+  private mutating func learn(_ record: TrialRecord) {
+    for symptom in record.symptoms where Symptom.isExit(symptom.id) {
+      knownExits.insert(symptom.id { knownExits.contains($0) || accepted.contains($0) })
+    }
+    guard let feedback = record.feedback, corpora.indices.contains(feedback.point) else { return }
+    corpora[feedback.point].add(feedback, record.verdict, record.schedule)
+  }
+}

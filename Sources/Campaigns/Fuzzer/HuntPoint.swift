@@ -1,0 +1,307 @@
+import FaultlineEngine
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineShrinker
+import FaultlineWorkloads
+
+/// One parameter combination of a scenario's sweep, prepared for a hunt.
+package struct HuntPoint: Sendable {
+  /// The point's settings in `--set` syntax; empty if the scenario has no sweep.
+  package let settings: String
+  /// The scenario with its faults removed. Expectations that randomly generated faults could legitimately violate
+  /// are also removed.
+  package let baseline: Scenario
+  /// The enabled fault kinds that the program supports.
+  package internal(set) var kinds: [HuntKind]
+  /// Says which expectations are missing in `baseline`; nil if none are.
+  package let uncheckedNotice: String?
+  package let plan: HuntPlan
+  /// The interval in which random faults are scheduled. Targeted and triggered faults can start outside it.
+  package let window: Range<Nanoseconds>
+  /// The context in which stored faults are read. It has no time limits, because `fitted` applies them.
+  let context: FaultContext
+  let space: FaultSpace
+  /// The nodes that faults may target.
+  let victims: [NodeID]
+  /// The selectors `leader` and `follower`, as far as the program has them and faults may use them.
+  let roles: [Selector]
+  let group: HuntGroup?
+  /// The baseline scenario with random thread scheduling; nil if the program does not support it.
+  private let shuffled: Scenario?
+
+  /// Whether a hunt would test nothing: the program is idle without clients, the scenario has no workload, and the
+  /// only expectation is `safety`.
+  package var lacksWorkload: Bool {
+    baseline.workload == nil && baseline.cluster.program.about.client?.defaultWorkload != nil
+      && baseline.expectations == [.safety]
+  }
+
+  /// Whether some runs have fewer keys, fewer writes or a shorter timeout than the scenario.
+  package var changesWorkload: Bool { !workloadChanges.isEmpty }
+
+  /// Whether the hunt must cause at least one leader change for its result to be conclusive.
+  package var expectsFailover: Bool {
+    isReal && baseline.cluster.nodes.count > 1 && baseline.cluster.program.settings.findsLeader
+      && !baseline.settle.skipped.contains(.failover)
+  }
+
+  package var countsFailovers: Bool { baseline.cluster.program.settings.findsLeader }
+
+  /// A warning that the runs are too short for the scenario's control loop; nil if they are long enough.
+  package var durationWarning: String? {
+    guard let repair = group?.repairTime, repair > span else { return nil }
+    return "faults last at most \(HumanFormat.duration(span.count)), but the control loop needs about "
+      + "\(HumanFormat.duration(repair.count)) to replace a member; use a longer `duration` or lower `thresholds`"
+  }
+
+  var span: Nanoseconds { window.upperBound - window.lowerBound }
+  var isReal: Bool { space.isReal }
+  var leader: Selector? { roles.first }
+  /// The longest outage that the scenario's expectations allow. Nil if there is no such limit, or if the hunt does
+  /// not restrict faults to a minority of the nodes. If a limit applies, no fault targets the clients.
+  var maxOutage: Nanoseconds? { baseline.expectations.lazy.compactMap(\.maxOutage).first }
+  /// Whether an expectation depends on clients that keep running with their configured timeout.
+  var limitsOutages: Bool { maxOutage != nil || group?.timeLimit != nil }
+  var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
+  var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
+  var healingPatterns: [HealingPattern] { HealingPattern.allCases.filter { $0.isPossible(at: self) } }
+  /// The roles by which a finding may select nodes. With other seeds, a role could be a node that faults must spare.
+  package var freeRoles: [Selector] { plan.targetsMinority ? [] : roles }
+
+  package init(_ scenario: Scenario, settings: String) {
+    self.settings = settings
+    let plan = scenario.hunt ?? HuntPlan()
+    self.plan = plan
+    let outages = plan.targetsMinority ? scenario.expectations.filter { $0.maxOutage != nil } : []
+    let plain = scenario.changed {
+      $0.faults = []
+      $0.choices = []
+      $0.hunt = nil
+      $0.finding = nil
+      $0.sweep = nil
+      $0.expectations = $0.expectationsUnderAnyFault + outages
+    }
+    baseline = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
+    uncheckedNotice = scenario.notice(ofExpectationsMissingIn: baseline)
+    shuffled = baseline.setting("cluster.server.threads", to: "random")
+    let hosts = baseline.hosts
+    let limited = ScenarioReader.faultContext(of: baseline)
+    context = FaultContext(hosts: hosts, links: limited.links, resources: limited.resources)
+    victims = hosts.nodes.filter { !plan.exemptNodes.contains($0) }.compactMap(hosts.number(of:))
+    let hasLeader = plan.exemptNodes.isEmpty && baseline.cluster.program.settings.findsLeader
+    roles = (hasLeader ? ["leader", "follower"] : []).compactMap { word in
+      hosts.program.roles.first { $0.word == word }.map { $0.selectsAll ? .allTagged($0.tag) : .tagged($0.tag) }
+    }
+    group = HuntGroup(baseline, victims: victims)
+    window = Self.window(of: baseline)
+    let space = Self.space(of: baseline, plan)
+    self.space = space
+    kinds = HuntKind.all(in: FaultContext.kinds + baseline.cluster.program.about.faults).filter {
+      plan.allows($0) && $0.type.traits(in: space) != nil
+    }
+  }
+
+  private static func space(of scenario: Scenario, _ plan: HuntPlan) -> FaultSpace {
+    var space = FaultSpace(hosts: scenario.hosts)
+    space.hasDatagrams = scenario.network.base.transport == .datagram
+    space.clientsHoldState = scenario.workload?.operations.base is Lock
+    space.sparesClients = scenario.expectations.contains { $0.maxOutage != nil }
+    space.targetsMinority = plan.targetsMinority
+    space.hasExemptNodes = plan.targetsMinority || !plan.exemptNodes.isEmpty
+    space.drift = scenario.clocks.exceptions.isEmpty ? scenario.clocks.base.fastest : 0
+    return space
+  }
+
+  func traits(of kind: HuntKind) -> HuntTraits {
+    guard let traits = kind.type.traits(in: space) else { preconditionFailure("\(kind.name) is not supported") }
+    return traits
+  }
+
+  /// Returns the enabled kind that generates such faults; nil for custom actions and for kinds that are disabled.
+  func kind(of fault: ScheduledFault) -> HuntKind? {
+    let disk = (fault.action.fault as? DiskFault)?.change
+    let isDiskError = disk?.failure != nil || disk?.isFull != nil
+    let name = isDiskError ? CallError.key : fault.action.fault is Load ? Slow.key : fault.action.kind
+    return action(of: fault) == nil ? kinds.first { $0.name == name } : nil
+  }
+
+  func action(of fault: ScheduledFault) -> PlannedFault.Branch? { plan.actions.first { $0.action == fault.action } }
+
+  /// Whether the scenario's `hunt` section still allows the faults of a trial from an earlier version.
+  package func allows(_ trial: HuntTrial) -> Bool {
+    let generated = trial.faults.filter { action(of: $0) == nil }
+    guard generated.allSatisfy({ kind(of: $0) != nil }) else { return false }
+    // Links may end at a node that is exempt.
+    let targets = generated.filter { $0.action.selectors.count == 1 }.flatMap(\.action.sides).joined()
+    return targets.allSatisfy { victims.contains($0) || $0.index >= space.hosts.nodes.count }
+  }
+
+  /// Returns the trial with its faults inside the window, which may have changed since the trial was generated.
+  func fitted(_ original: HuntTrial) -> HuntTrial {
+    var trial = original
+    let excess = (trial.faults.map(\.begins).max() ?? .zero) - (window.upperBound - Nanoseconds(1))
+    let shift = excess > .zero ? excess + span / 10 : .zero
+    trial.faults = trial.faults.map { original in
+      var fault = original.delayed(by: .zero - shift)
+      fault.length = min(fault.length, window.upperBound - fault.begins)
+      return fault
+    }
+    trial.setup.clientsStop = trial.setup.clientsStop.map { $0 - shift }.flatMap {
+      canStopClients(at: $0) ? $0 : nil
+    }
+    return trial
+  }
+
+  /// Whether the clients can stop at this time and still perform their final reads.
+  func canStopClients(at time: Nanoseconds) -> Bool {
+    baseline.workload?.hasFinalReads == true && window.contains(time) && !limitsOutages
+  }
+
+  /// Returns whether a trial can be mutated. If faults must stay within a minority of the nodes, a trial that
+  /// targets `leader` cannot be mutated, because a different node might then be the leader. The same
+  /// applies to a `HealingPattern`, which chooses its own nodes.
+  func canMutate(_ trial: HuntTrial) -> Bool {
+    guard plan.targetsMinority else { return true }
+    return !trial.setup.usesHealingPattern && !trial.faults.contains(where: \.targetsRole)
+  }
+
+  /// Returns the interval in which faults are scheduled, normally from 5 % to 90 % of the workload's duration. The
+  /// interval ends earlier if needed to leave time for recovery, and never extends past `healAt`.
+  private static func window(of scenario: Scenario) -> Range<Nanoseconds> {
+    let work = scenario.operationWindow ?? .zero..<(.zero + scenario.duration)
+    let length = work.upperBound - work.lowerBound
+    let bounds = scenario.expectations.compactMap { expectation -> Nanoseconds? in
+      switch expectation {
+      case .recovers(let bound, _), .converges(let bound): bound
+      default: nil
+      }
+    }
+    let rest = min(length / 2, length / 10 + (bounds.max() ?? .zero))
+    let start = work.lowerBound + length / 20
+    let end = max(start + Nanoseconds(1), min(scenario.healAt, work.upperBound - rest))
+    return (start - Instant.zero)..<(end - Instant.zero)
+  }
+
+  /// Returns the scenario with a random seed and random disk and network speeds. Slow syncs widen the window in
+  /// which data is not durable, and constant latencies make requests arrive together.
+  private func scenario(in environmentSeed: UInt64) -> Scenario {
+    let draws = Draws(seed: environmentSeed, stream: 0, odds: plan.odds)
+    var scenario = draws.happens(.randomThreads) ? shuffled ?? baseline : baseline
+    scenario.seed = UInt64(draws.below(1_000_000_000))
+    if plan.allows(.disk), draws.happens(.otherSyncTime) {
+      let sync = draws.time(.microseconds(500), .milliseconds(10))
+      scenario.disks.base.sync = .uniform(sync / 4, sync)
+    }
+    if plan.allows(.latency), draws.happens(.otherLatency) {
+      let latency = draws.time(.microseconds(500), .milliseconds(10))
+      scenario.network.base.latency =
+        draws.happens(.constantLatency) ? .constant(latency / 4) : .uniform(latency / 20, latency)
+    }
+    // Duplicated and reordered datagrams matter in any election or recovery, not only during link faults.
+    if plan.allows(.link), space.hasDatagrams, !plan.targetsMinority, draws.happens(.disorderedDatagrams) {
+      let longest = draws.time(span / 300, span / 30)
+      scenario.network.base.duplication = Ratio(UInt64(draws.logarithmic(1...8)), 100)
+      scenario.network.base.reordering = Ratio(UInt64(draws.logarithmic(1...8)), 100)
+      scenario.network.base.reorderDelay = .uniform(longest / 100, longest)
+    }
+    return scenario
+  }
+
+  package func scenario(of trial: HuntTrial) -> Scenario {
+    var scenario = trial.setup.environment.map(scenario(in:)) ?? baseline
+    scenario.seed = trial.setup.seed ?? scenario.seed
+    if isReal {
+      scenario.allowedExits = Set(scenario.allowedExits + trial.setup.allowedExits).sorted()
+      if trial.setup.isStartDurable { scenario.syncAt = scenario.syncAt ?? .zero + window.lowerBound }
+    }
+    guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
+    let faults = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
+    let delays = DelayBounds(faults.map { ($0.begins..<$0.ends, $0.planned) })
+    let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest)
+    scenario.expectations = baseline.expectations.map { expectation in
+      switch expectation {
+      case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
+      case .converges(let bound): .converges(within: bound + aftermath)
+      default: expectation
+      }
+    }
+    // Shorten the run, which reveals little once the cluster has had time to recover from the last fault.
+    let margin = max(span / 6, baseline.workload?.timeout ?? .zero)
+    let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
+    let needed = scenario.expectations == baseline.expectations ? .zero : aftermath
+    var shift = needed - unused
+    // A time limit can be exceeded only in a run that outlasts it.
+    if let limit = group?.timeLimit, let workload = baseline.workload {
+      let end = Instant.zero + lastEnd + delays.longest + limit + workload.timeout * 2
+      shift = max(shift, min(end - workload.stop, baseline.duration))
+    }
+    scenario.moveEnd(by: .milliseconds(shift.count / 1_000_000))
+    if let stop = trial.setup.clientsStop { scenario.stopClients(at: .zero + stop) }
+    for change in trial.setup.workloadChanges where workloadChanges.contains(change) { change.apply(to: &scenario) }
+    scenario.faults = faults.map { fault in
+      var planned = fault.planned
+      planned.name = space.hosts.name(planned.schedule, at: planned.trigger)
+      // Limit the trigger wait, because a later fault would leave no time for recovery and final reads.
+      let wait = max(fault.begins, window.upperBound - unused - fault.length) - fault.at
+      planned.trigger?.timeout = .milliseconds(wait.count / 1_000_000 + 1)
+      return planned
+    }
+    return scenario
+  }
+
+  /// Returns the length of the longest period in which at least one fault is always active. The program is given
+  /// this much extra time to recover, because delayed messages, delayed syncs, queues and TCP backoff can persist
+  /// that long after the faults end.
+  private static func longestStretch(of faults: [ScheduledFault]) -> Nanoseconds {
+    var longest = Nanoseconds.zero
+    var stretch = Nanoseconds.zero..<Nanoseconds.zero
+    for fault in faults.sorted(by: { $0.begins < $1.begins }) {
+      let start = fault.begins > stretch.upperBound ? fault.begins : stretch.lowerBound
+      stretch = start..<max(stretch.upperBound, fault.ends)
+      longest = max(longest, stretch.upperBound - stretch.lowerBound)
+    }
+    return longest
+  }
+}
+
+extension Scenario.Expectation {
+  var maxOutage: Nanoseconds? {
+    guard case .measure(let expected) = self, expected.measure == .unavailability, expected.direction == .atMost,
+      case .duration(let time) = expected.bound
+    else { return nil }
+    return time
+  }
+}
+
+extension Scenario {
+  /// Moves the end of the run by `time`. Does nothing if the scenario has neither a workload nor health checks,
+  /// because changing the duration could then change when the program's requests are sent.
+  fileprivate mutating func moveEnd(by time: Nanoseconds) {
+    guard workload != nil || cluster.program.processes?.hasHealthChecks == true else { return }
+    duration = duration + time
+    healAt = healAt + time
+    guard let old = workload else { return }
+    workload?.stop = old.stop + time
+    workload?.finalReads = old.finalReads.map { $0 + time }
+  }
+
+  /// Stops the workload early, at `time`. Also removes the `recovers` expectation, because recovery cannot be
+  /// measured without client operations.
+  mutating func stopClients(at time: Instant) {
+    guard let stop = workload?.stop else { return }
+    workload?.stop = min(stop, time)
+    removeRecoveryExpectation()
+  }
+
+  mutating func removeRecoveryExpectation() {
+    expectations.removeAll { if case .recovers = $0 { true } else { false } }
+    if expectations.isEmpty { expectations = [.safety] }
+  }
+
+  /// Returns the scenario with `key` set to `value`; nil if the program has no such key.
+  fileprivate func setting(_ key: String, to value: String) -> Scenario? {
+    try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: [(key, value)])
+  }
+}

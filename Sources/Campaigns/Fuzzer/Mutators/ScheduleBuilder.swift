@@ -1,0 +1,257 @@
+import FaultlineEngine
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+
+/// The fault schedule of one run while generators and mutators build it.
+///
+/// Each run uses only a few fault kinds, because some kinds mask others ("Swarm Testing", Groce et al., 2012). Its
+/// faults share one time scale, which is close to a program timeout if one is known, and log-uniform otherwise.
+final class ScheduleBuilder {
+  enum Source {
+    case kind(HuntKind)
+    case action(PlannedFault.Branch)
+  }
+
+  /// A trigger, and the time at which it starts counting matching events.
+  typealias ArmedTrigger = (trigger: FaultTrigger, since: Nanoseconds)
+
+  let point: HuntPoint
+  let draws: Draws
+  var trial: HuntTrial
+  /// The system calls that earlier runs have made.
+  let knownCalls: [Knowledge.Call]
+  private var source: FaultSource
+  private(set) var sources: [Source] = []
+  /// The program timeout from which `timeScale` is derived, if any.
+  private(set) var timeout: Nanoseconds?
+  /// The maximum number of clock jumps. Their errors add up, so a run has either a few large jumps or many small ones.
+  private let maxClockSteps: Int
+
+  var faults: [ScheduledFault] { trial.faults }
+  var window: Range<Nanoseconds> { point.window }
+  var span: Nanoseconds { point.span }
+  var victims: [NodeID] { source.victims }
+  var timeScale: Nanoseconds { source.timeScale }
+  /// Whether another fault fits. Real programs get fewer, because shrinking costs several slow runs per fault.
+  var hasRoom: Bool { faults.count < (point.isReal ? 32 : 200) }
+  /// Whether faults may target the leader repeatedly, which could affect more than a minority of the nodes.
+  var canTargetLeaderRepeatedly: Bool { point.leader != nil && !point.plan.targetsMinority }
+
+  /// The generator context, with the clock error that the faults so far have left.
+  var faultSource: FaultSource {
+    var source = source
+    let steps = faults.count { $0.action.kind == ClockFault.key && $0.action.isInstant }
+    source.clockStep = steps < maxClockSteps ? point.plan.clockError / Int64(maxClockSteps) : .zero
+    return source
+  }
+
+  /// Starts a schedule with a random time scale and a random subset of fault kinds. The target nodes and the size of
+  /// clock jumps depend only on the environment, so that they stay the same when a run is mutated.
+  init(_ point: HuntPoint, _ setup: TrialSetup, _ knowledge: Knowledge, _ draws: Draws) {
+    self.point = point
+    self.draws = draws
+    trial = HuntTrial(setup: setup)
+    knownCalls = knowledge.calls
+    let own = Draws(seed: setup.environment ?? 0, stream: 1, odds: point.plan.odds)
+    let usefulSteps = point.plan.clockError.count * 30 / point.span.count
+    maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
+    source = FaultSource(point.space, victims: Self.victims(at: point, own), draws)
+    source.writtenFiles = knownCalls.compactMap { call in
+      call.trigger.event == .after([.write]) ? call.trigger.path.map { ($0, call.count) } : nil
+    }
+    // Real programs need fault-free periods in which clients can observe the damage.
+    let isDense = !point.isReal && draws.happens(.denseSchedule)
+    drawTimeScale(
+      isDense: isDense, near: knowledge.timeouts.map(\.wrappedValue) + [point.maxOutage].compactMap(\.self))
+    drawSources(isDense: isDense)
+  }
+
+  private static func victims(at point: HuntPoint, _ draws: Draws) -> [NodeID] {
+    var victims = point.victims
+    if let group = point.group, group.hasIdleSpares, group.members.count > 2 {
+      if point.plan.targetsMinority || draws.happens(.sparesAreExempt) { victims = group.members }
+    }
+    return point.plan.targetsMinority
+      ? Array(draws.permutation(of: victims).prefix((victims.count - 1) / 2)) : victims
+  }
+
+  private func drawTimeScale(isDense: Bool, near timeouts: [Nanoseconds]) {
+    source.timeScale = draws.time(span / (point.isReal ? 30 : 150), span / (isDense ? 20 : 3))
+    guard !timeouts.isEmpty, draws.happens(.knownTimeScale) else { return }
+    let known = min(span / 3, draws.one(of: timeouts))
+    timeout = known
+    source.timeScale = draws.time(known / 2, known * 2)
+  }
+
+  private func drawSources(isDense: Bool) {
+    let weights = point.kinds.map { Double(point.plan.weights[$0] ?? point.traits(of: $0).weight) }
+    let count = weights.isEmpty ? 0 : draws.logarithmic(min(isDense ? 4 : 2, weights.count)...weights.count * 2)
+    sources = (0..<count).map { _ in .kind(point.kinds[draws.index(weighted: weights)]) }
+    let actions = point.plan.actions
+    guard !actions.isEmpty, count == 0 || isDense || draws.happens(.usesActions) else { return }
+    for _ in 0...(isDense ? count / 2 : 0) + draws.below(count + 1) {
+      sources.append(.action(actions[draws.index(weighted: actions.map { Double($0.weight) })]))
+    }
+  }
+
+  // MARK: Faults
+
+  func drawVictim() -> Selector { .hosts([draws.one(of: victims)]) }
+
+  func drawSubject() -> Selector {
+    guard canTargetLeaderRepeatedly, let leader = point.leader, draws.happens(.targetsLeader) else {
+      return drawVictim()
+    }
+    return leader
+  }
+
+  /// Adds a fault, unless it would start after the window. It ends with the window at the latest.
+  func append(
+    _ action: FaultAction, at start: Nanoseconds, for length: Nanoseconds, when armed: ArmedTrigger? = nil
+  ) {
+    guard start < window.upperBound else { return }
+    let length = action.isInstant ? .zero : max(Nanoseconds(1), min(length, window.upperBound - start))
+    let id = (faults.map(\.id).max() ?? 0) + 1
+    trial.faults.append(
+      ScheduledFault(
+        id: id, action: action, at: armed?.since ?? start, length: length, trigger: armed?.trigger, begins: start))
+  }
+
+  /// Adds a fault of a kind, with parameters that the kind chooses.
+  func append(
+    _ kind: HuntKind, on subject: Selector, at start: Nanoseconds, for length: Nanoseconds,
+    when armed: ArmedTrigger? = nil
+  ) {
+    for action in kind.type.generate(on: subject, lasting: length, faultSource) {
+      append(action, at: start, for: length, when: armed)
+    }
+  }
+
+  /// Adds a fault with a random duration and trigger, and the faults that help to expose its effect.
+  ///
+  /// - Parameter other: an earlier fault, together with which this one may end.
+  func add(_ source: Source, on subject: Selector, at start: Nanoseconds, like other: ScheduledFault? = nil) {
+    switch source {
+    case .action(let branch): add(branch, at: start)
+    case .kind(let kind):
+      let traits = point.traits(of: kind)
+      let length = drawLength(traits.timing, from: start, like: other)
+      var subject = subject
+      var armed: ArmedTrigger?
+      if waitsForTrigger(traits.trigger) {
+        let node = victims.first { subject == .hosts([$0]) } ?? draws.one(of: victims)
+        subject = .hosts([node])
+        armed = (drawTrigger(on: node, losesPower: kind == .power), start)
+      }
+      append(kind, on: subject, at: start, for: length, when: armed)
+      if kind == .power, armed == nil {
+        isolateWitness(of: subject, at: start, beyond: length, .isolatesWitnessOfPowerLoss)
+      }
+      if point.isReal { reveal(kind, on: subject, after: faults.last?.ends ?? start) }
+    }
+  }
+
+  func add(_ branch: PlannedFault.Branch, at start: Nanoseconds) {
+    let length = min(span, branch.length.value(at: draws.word()))
+    // A truncated action could leave a partial change, and an operator would not run the same action concurrently.
+    let fits = start + length <= window.upperBound
+    let from = fits ? start : drawTime(within: window.lowerBound..<window.upperBound - length)
+    guard !faults.contains(where: { $0.action == branch.action && $0.begins < from + length && from < $0.ends })
+    else { return }
+    append(branch.action, at: from, for: length)
+  }
+
+  /// Sometimes partitions a node other than `subject`. Data loss on `subject` is visible only if a quorum forms without
+  /// the nodes that still have the data.
+  func isolateWitness(
+    of subject: Selector, at start: Nanoseconds, beyond downtime: Nanoseconds, _ chance: Chance = .isolatesWitness
+  ) {
+    guard victims.count > 2, point.kinds.contains(.partition), draws.happens(chance) else { return }
+    let other = draws.one(of: victims.filter { subject != .hosts([$0]) })
+    append(.partition(.isolate(.hosts([other]))), at: start, for: downtime + draws.time(timeScale, timeScale * 3))
+  }
+
+  /// Usually schedules the restart after which a program notices a fault of this kind, if it needs one.
+  func reveal(_ kind: HuntKind, on subject: Selector, after time: Nanoseconds) {
+    guard let restart = point.traits(of: kind).revealedBy, point.kinds.contains(restart), time < window.upperBound,
+      draws.happens(.revealsDamage)
+    else { return }
+    let left = window.upperBound - time
+    append(
+      restart, on: subject, at: time + draws.time(left / 30, left), for: draws.time(timeScale / 100, timeScale / 2))
+  }
+
+  /// Sometimes stops the clients at `time`, so that later writes cannot mask data loss. Returns whether they stop.
+  @discardableResult
+  func maybeStopClients(at time: Nanoseconds) -> Bool {
+    if point.canStopClients(at: time), trial.setup.clientsStop == nil, draws.happens(.stopsClients) {
+      trial.setup.clientsStop = time
+    }
+    return trial.setup.clientsStop != nil
+  }
+
+  /// Stops the clients at the last crash if they never read. They would otherwise overwrite whatever it has lost, and
+  /// the run would be inconclusive.
+  func stopClientsThatOnlyWrite() {
+    guard point.isReal, let register = point.baseline.workload?.operations.base as? Register,
+      register.functions == [.put], trial.setup.clientsStop == nil
+    else { return }
+    let lastCrash = faults.filter(\.action.stopsProcesses).map(\.begins).max()
+    trial.setup.clientsStop = lastCrash.flatMap { point.canStopClients(at: $0) ? $0 : nil }
+  }
+
+  // MARK: Times and triggers
+
+  func drawTime(within period: Range<Nanoseconds>) -> Nanoseconds {
+    let unit: Int64 = span > .seconds(1) ? 1_000_000 : span > .milliseconds(1) ? 1_000 : 1
+    let steps = draws.below(Int((period.upperBound - period.lowerBound).count / unit))
+    return period.lowerBound + Nanoseconds(Int64(steps) * unit)
+  }
+
+  private func drawLength(_ timing: HuntTraits.Timing, from start: Nanoseconds, like other: ScheduledFault?)
+    -> Nanoseconds
+  {
+    if timing == .cumulative { return draws.time(timeScale * 2, timeScale * 8) }
+    // Faults that end almost together determine the order in which a node receives pending inputs.
+    if let other, start < other.ends, draws.happens(.endsWithOtherFault) {
+      let left = other.ends - start
+      let difference = draws.time(other.length / 100, other.length / 4)
+      return difference < left ? draws.one(of: [left - difference, left + difference]) : left + difference
+    }
+    if timing == .mild, draws.happens(.backgroundFault) { return draws.time(span / 4, span) }
+    let isShort = draws.happens(timing == .immediate ? .shortCrash : .shortFault)
+    return isShort ? draws.time(timeScale / 100, timeScale / 2) : draws.time(timeScale / 2, timeScale * 2)
+  }
+
+  private func waitsForTrigger(_ trigger: HuntTraits.Trigger) -> Bool {
+    guard point.isReal, trigger != .never else { return false }
+    return trigger == .always || draws.happens(victims.count == 1 ? .triggeredCrashOfOnlyNode : .triggeredCrash)
+  }
+
+  /// Returns a random system call trigger. A fault with a fixed time cannot occur between two consecutive calls.
+  private func drawTrigger(on node: NodeID, losesPower: Bool) -> FaultTrigger {
+    if !knownCalls.isEmpty, draws.happens(.knownTrigger) {
+      return draws.one(of: knownCalls).trigger.on(node, nth: draws.one(of: [1, 1, 1, 2]))
+    }
+    let events: [FaultTrigger.Event] = [
+      .before([.sync]), .after([.sync]), .after([.write]), .after([.rename]), .after([.send]),
+    ]
+    var trigger = FaultTrigger(draws.one(of: events), on: [node], nth: draws.logarithmic(1...5))
+    trigger.needsUnsynced = losesPower && draws.happens(.unsyncedTrigger)
+    return trigger
+  }
+}
+
+extension FaultAction {
+  /// Returns a fault that makes nodes look dead. `kind` is one of `HuntPoint.outageKinds`.
+  static func outage(_ kind: HuntKind, of nodes: Selector) -> FaultAction {
+    switch kind {
+    case .crash: .crash(nodes)
+    case .power: .power(nodes)
+    case .partition: .partition(.isolate(nodes))
+    case .pause: .pause(nodes)
+    default: preconditionFailure("\(kind.name) is not an outage")
+    }
+  }
+}

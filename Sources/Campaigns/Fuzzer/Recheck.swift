@@ -1,0 +1,50 @@
+/// The runs that find out whether a known finding still reproduces: its own schedules, and then nearby ones.
+package struct Recheck: Sendable {
+  /// How many times the required number of runs may be tried. Other runs are inconclusive, or end at other findings.
+  private static let maxAttemptsPerPass = 3
+
+  package let id: String
+  /// The schedules that failed before, each with the index of its sweep point.
+  let schedules: [(point: Int, trial: StoredTrial)]
+  /// The number of passes that end the recheck.
+  package let required: Int
+  private var started = 0
+  private var finished = 0
+  package private(set) var passes = 0
+  package private(set) var isReproduced = false
+
+  package init(id: String, schedules: [(point: Int, trial: StoredTrial)], required: Int) {
+    self.id = id
+    self.schedules = schedules
+    self.required = required
+  }
+
+  /// Whether another run should start now. A finding usually reproduces at once, so the number of runs in progress
+  /// grows only slowly.
+  var isDue: Bool {
+    let running = started - finished
+    return !schedules.isEmpty && !isReproduced && passes + running < required && running <= finished / 2
+      && started < required * Self.maxAttemptsPerPass
+  }
+
+  mutating func job(_ number: Int) -> FuzzJob {
+    let (point, trial) = schedules[started % schedules.count]
+    var job = FuzzJob(
+      number: number, point: point, started < schedules.count ? .replay(trial) : .nearby(trial),
+      seed: UInt64(number))
+    job.recheck = id
+    started += 1
+    return job
+  }
+
+  /// Takes note of any run of the current version of the program.
+  package mutating func observe(_ record: TrialRecord) {
+    if record.shows(id) { isReproduced = true }
+    guard record.recheck == id else { return }
+    finished += 1
+    started = max(started, finished)
+    // A run with another finding is evidence too, if all of its checks were made.
+    let needsFaults = schedules.contains { !$0.trial.faults.isEmpty }
+    if record.isChecked, record.hadFault || !needsFaults, !record.shows(id) { passes += 1 }
+  }
+}

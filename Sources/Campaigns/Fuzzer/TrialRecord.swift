@@ -1,0 +1,86 @@
+import FaultlineEngine
+import FaultlineOutcomes
+import FaultlineRun
+import FaultlineScenarios
+import FaultlineText
+
+/// What is kept of one run of `hunt` or `crashes`.
+package struct TrialRecord: Codable, Sendable {
+  package typealias FaultCount = HuntReport.FaultCount
+
+  package let verdict: Verdict
+  /// The symptoms of the failure, followed by those of the exits that did not end the run.
+  package var symptoms: [Symptom]
+  /// Whether the run ended before its history could be checked.
+  package var endedEarly = false
+  package var mayHideFailure = false
+  package var faults: [FaultCount] = []
+  package var failovers = 0
+  /// The number of restarts after faults, and the number after a server's own exit.
+  package var restarts = 0
+  package var automaticRestarts = 0
+  /// The longest time from the end of a fault until clients succeeded again, in nanoseconds.
+  package var recoveryNS: Int64?
+  /// The ID of the finding that the run rechecked.
+  package var recheck: String?
+  package var feedback: RunFeedback?
+  /// The schedule of a hunt's run; nil if the run passed and has nothing to explore.
+  package var schedule: StoredTrial?
+
+  /// Creates the record of a run that did not finish.
+  package init(verdict: Verdict, symptom: Symptom) {
+    self.verdict = verdict
+    symptoms = [symptom]
+    endedEarly = true
+  }
+
+  package init(_ result: RunResult, symptoms: [Symptom]) {
+    verdict = result.verdict
+    self.symptoms = symptoms
+    for exit in result.allowedExits where !self.symptoms.contains(exit) { self.symptoms.append(exit) }
+    endedEarly = result.stop != .reached || result.recovery?.isComplete == false
+    mayHideFailure = result.mayHideFailure
+    let changes = result.figures.first { $0.measure.name == "leader_changes" }?.values.first
+    failovers = result.recovery?.failovers ?? Int(changes ?? 0)
+    automaticRestarts = result.recovery?.exits.count ?? 0
+    recoveryNS = result.figures.first { $0.measure == .recoveryTime }?.values.max().map { Int64($0) }
+    for (planned, record) in zip(result.scenario.faults, result.recording.faults) {
+      guard let occurrence = record.occurrences.first, let action = planned.actions.first else { continue }
+      if action.stopsProcesses { restarts += occurrence.hosts.count }
+      count(
+        action.kind, on: Self.target(of: action, nodes: result.scenario.cluster.nodes.count),
+        hadEffect: record.hadEffect)
+    }
+  }
+
+  package var hadFault: Bool { faults.contains { $0.effective > 0 } }
+
+  /// Whether all checks of the run were made, although some may have failed.
+  package var isChecked: Bool { verdict == .pass || verdict == .violation && !endedEarly }
+
+  /// Returns why these runs of a hunt are no evidence of a pass, or nil if they are.
+  package static func inconclusiveReason(about records: [TrialRecord]) -> String? {
+    guard records.count(where: { $0.verdict == .inconclusive }) * 2 < records.count else {
+      return "Too few runs were conclusive."
+    }
+    return records.contains(where: \.hadFault) ? nil : "No fault had an effect in any run."
+  }
+
+  package func shows(_ id: String) -> Bool { symptoms.contains { $0.matches(id) } }
+
+  private mutating func count(_ kind: String, on target: String, hadEffect: Bool) {
+    let index = faults.firstIndex { $0.kind == kind && $0.target == target } ?? faults.count
+    if index == faults.count { faults.append(FaultCount(kind: kind, target: target)) }
+    faults[index].injected += 1
+    if hadEffect { faults[index].effective += 1 }
+  }
+
+  private static func target(of action: FaultAction, nodes: Int) -> String {
+    let selectors = action.selectors
+    for case .tagged(let role) in selectors { return role }
+    let named = action.sides.first { !$0.isEmpty } ?? []
+    if selectors.contains(.clients) || named.contains(where: { $0.index >= nodes }) { return "clients" }
+    if named.count == 1 || selectors == [.random] { return "one node" }
+    return named.count == nodes || selectors.first == .all ? "all nodes" : "several nodes"
+  }
+}

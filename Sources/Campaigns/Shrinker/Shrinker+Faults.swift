@@ -1,0 +1,204 @@
+import FaultlineEngine
+import FaultlinePrimitives
+import FaultlineRun
+import FaultlineScenarios
+
+extension Shrinker {
+  /// Replaces the scenario's faults with their individual occurrences, using the times and hosts recorded in the
+  /// failing run. Each occurrence can then be removed without moving the others.
+  ///
+  /// The new scenario may behave differently if a fault had to wait for its target, such as a leader, because the
+  /// fault then started in the middle of an event. In that case, this step is retried when fewer faults remain.
+  mutating func resolveFaults() {
+    guard !hasResolvedFaults else { return }
+    let resolved = best.withResolvedFaults
+    hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
+  }
+
+  /// Tries to shorten the scenario by cutting off its beginning and keeping only the last few faults. Doing so
+  /// changes the run's random choices, so each candidate is also tried with other seeds.
+  mutating func trimStart() {
+    let failure = Instant.zero + best.scenario.duration
+    for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
+      let last = best.scenario.faults.filter { $0.moment < failure }.suffix(kept)
+      guard let first = last.first?.moment, first > .zero + .seconds(2) else { continue }
+      let late = best.scenario.with(faults: Array(last)).beginning(at: first - .seconds(1))
+      if acceptFirst([late] + reseeded(late, 48), "start time") != nil { return }
+    }
+  }
+
+  mutating func minimizeFaults() {
+    // A failure usually needs only one or two fault kinds, whose occurrences are spread over the run.
+    let all = best.scenario.faults
+    let kinds = Set(all.map { $0.actions[0].kind }).sorted()
+    if usesRealProcesses, kinds.count < all.count {
+      _ = minimize(kinds, "fault kinds") { scenario, kept in
+        scenario.with(faults: all.filter { kept.contains($0.actions[0].kind) })
+      }
+    }
+    _ = minimize(best.scenario.faults, "faults") { $0.with(faults: $1) }
+    minimizeBranches()
+  }
+
+  /// Removes unnecessary actions from repeating faults that could not be split into individual faults.
+  private mutating func minimizeBranches() {
+    for index in best.scenario.faults.indices {
+      guard case .repeating(let nemesis) = best.scenario.faults[index].schedule, nemesis.branches.count > 1 else {
+        continue
+      }
+      _ = minimize(nemesis.branches, "branches") { scenario, branches in
+        var scenario = scenario
+        var nemesis = nemesis
+        guard !branches.isEmpty else { return scenario }
+        nemesis.branches = branches
+        scenario.faults[index].schedule = .repeating(nemesis)
+        return scenario
+      }
+    }
+  }
+
+  /// Tries to simplify each fault by targeting fewer hosts, shortening its duration and rounding its times.
+  mutating func simplifyFaults() {
+    for index in best.scenario.faults.indices where shouldContinue {
+      simplifyAction(ofFault: index)
+      guard case .once(let at, let until, let action) = best.scenario.faults[index].schedule else { continue }
+      let lengths = [(until - at) / 8, (until - at) / 2].filter { $0 > .milliseconds(1) }
+      tryEach(
+        lengths.map { length in { $0.with(fault: index, .once(at: at, until: at + length, action)) } },
+        "fault durations")
+    }
+    tryEach(Self.roundUnits.map { unit in { $0.rounded(to: unit) } }, "fault times")
+    tryEach(Self.roundUnits.dropFirst().map { unit in { $0.ending(onMultipleOf: unit) } }, "end time")
+  }
+
+  /// The units to which times are rounded, in nanoseconds.
+  static let roundUnits: [Int64] = [1_000_000_000, 100_000_000, 10_000_000, 1_000_000]
+
+  /// Tries fewer targets, and then the simpler versions that the kind of fault offers.
+  mutating func simplifyAction(ofFault index: Int) {
+    while case .once(let at, let until, let action) = best.scenario.faults[index].schedule {
+      let candidates = (action.smaller + action.simplified).map {
+        best.scenario.with(fault: index, .once(at: at, until: until, $0))
+      }
+      guard acceptFirst(candidates, "fault parameters") != nil else { return }
+    }
+  }
+
+  mutating func minimizeChoices() {
+    _ = minimize(best.scenario.choices, "choices") { scenario, choices in
+      var scenario = scenario
+      scenario.choices = choices
+      return scenario
+    }
+  }
+}
+
+extension RunResult {
+  /// A copy of the scenario that lists the faults actually injected in this run, with a separate one-time fault for
+  /// each occurrence.
+  package var withResolvedFaults: Scenario { scenario.with(faults: injections).withFaultsNumbered }
+
+  /// The faults that were injected in this run, ordered by time. Each occurrence of a repeating fault becomes a
+  /// separate one-time fault.
+  fileprivate var injections: [PlannedFault] {
+    let end = recording.readyAt + scenario.duration
+    let delay = recording.readyAt - Instant.zero
+    let injections = recording.faults.flatMap { fault in
+      fault.occurrences.compactMap { occurrence -> PlannedFault? in
+        guard let action = occurrence.action else { return nil }
+        // The duration of an operator action is its timeout, not its elapsed time.
+        let last = action.fault is any Action ? occurrence.due : occurrence.until ?? occurrence.due
+        let until = action.isInstant ? occurrence.from : min(last ?? end, end)
+        let at = (occurrence.trigger?.since ?? occurrence.from) - delay
+        let schedule = PlannedFault.Schedule.once(at: at, until: at + (until - occurrence.from), action)
+        var injection = PlannedFault(id: 0, name: "", schedule: schedule, trigger: occurrence.trigger?.definition)
+        injection.trigger?.timeout = nil
+        // These faults make random choices besides their hosts, which must stay the same.
+        if action.fault.makesChoices { injection.choiceKey = occurrence.choiceKey }
+        return injection
+      }
+    }
+    return injections.enumerated().sorted {
+      ($0.element.moment, $0.offset) < ($1.element.moment, $1.offset)
+    }.map(\.element)
+  }
+}
+
+extension PlannedFault {
+  fileprivate var moment: Instant {
+    switch schedule {
+    case .once(let at, _, _): at
+    case .repeating(let nemesis): nemesis.from
+    }
+  }
+}
+
+extension Scenario {
+  /// Returns the scenario with its faults replaced by `faults`. Fault IDs are preserved, because random choices
+  /// depend on them.
+  package func with(faults: [PlannedFault]) -> Scenario {
+    changed {
+      $0.faults = faults
+      $0.nameFaults()
+    }
+  }
+
+  func with(fault index: Int, _ schedule: PlannedFault.Schedule) -> Scenario {
+    var faults = faults
+    faults[index].schedule = schedule
+    return with(faults: faults)
+  }
+
+  /// A copy of the scenario in which each fault's ID is its position in the list. These are the default IDs, so the
+  /// YAML can omit them.
+  var withFaultsNumbered: Scenario {
+    changed {
+      for index in faults.indices { $0.faults[index].id = UInt32(index + 1) }
+      $0.nameFaults()
+    }
+  }
+
+  /// Returns the scenario with all times shifted so that `start` becomes time zero.
+  fileprivate func beginning(at start: Instant) -> Scenario {
+    let gone: Nanoseconds = start - Instant.zero
+    func moved(_ time: Instant) -> Instant { max(Instant.zero, time - gone) }
+    return changed {
+      $0.duration = $0.duration - gone
+      $0.healAt = moved($0.healAt)
+      if let workload = $0.workload {
+        $0.workload?.start = moved(workload.start)
+        $0.workload?.stop = max(moved(workload.stop), moved(workload.start) + Nanoseconds(1))
+        $0.workload?.only = nil
+      }
+      for index in $0.faults.indices {
+        guard case .once(let at, let until, let action) = $0.faults[index].schedule else { continue }
+        $0.faults[index].schedule = .once(at: moved(at), until: moved(until), action)
+      }
+      $0.nameFaults()
+    }
+  }
+
+  /// Returns a copy of the scenario with its duration rounded up to a multiple of `unit` nanoseconds.
+  func ending(onMultipleOf unit: Int64) -> Scenario {
+    let end = Nanoseconds((duration.count + unit - 1) / unit * unit)
+    return changed {
+      if $0.healAt == .zero + duration { $0.healAt = .zero + end }
+      if $0.workload?.stop == .zero + duration { $0.workload?.stop = .zero + end }
+      $0.duration = end
+    }
+  }
+
+  /// The scenario with the times and lengths of its faults rounded to multiples of `unit`, in nanoseconds.
+  func rounded(to unit: Int64, except keepsLength: (FaultAction) -> Bool = { _ in false }) -> Scenario {
+    var scenario = self
+    func round(_ time: Instant) -> Instant { Instant(nanoseconds: (time.nanoseconds + unit / 2) / unit * unit) }
+    for index in faults.indices {
+      guard case .once(let at, let until, let action) = faults[index].schedule else { continue }
+      let exact = (until - at).count
+      let length = keepsLength(action) ? exact : max(exact / unit * unit, exact > 0 ? unit : 0)
+      scenario.faults[index].schedule = .once(
+        at: round(at), until: min(round(at) + Nanoseconds(length), .zero + duration), action)
+    }
+    return scenario.with(faults: scenario.faults)
+  }
+}

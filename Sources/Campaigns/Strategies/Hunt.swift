@@ -1,0 +1,344 @@
+import FaultlineConsole
+import FaultlineExecutor
+import FaultlineFuzzer
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineRun
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSystem
+import FaultlineText
+import FaultlineTriage
+
+/// A campaign that fuzzes the fault schedules of scenarios, one scenario after another.
+package struct Hunt {
+  /// The number of runs to add to each search; nil for as many as the time allows.
+  package var runs: Int?
+  package var isGuided = true
+  private let targets: [HuntTarget]
+
+  /// Reads the scenarios. `seed` replaces their own seeds.
+  package init(_ paths: [String], settings: [String], seed: UInt64?) throws {
+    let given = try ScenarioFiles.settings(settings)
+    let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
+      var points: [Scenario] = []
+      let scenario = try ScenarioReader.read(path: path, settings: given) { points.append($0) }
+      return (ScenarioFile(path: path, scenario: scenario), points)
+    }
+    try ScenarioFiles.requireUniqueNames(files.map(\.0))
+    targets = try files.map { try HuntTarget($0, variations: $1, seed: seed ?? $0.scenario.seed) }
+  }
+
+  package var files: [ScenarioFile] { targets.map(\.file) }
+
+  /// Runs the hunt. Throws `Interrupted` after Ctrl-C.
+  package func run(_ options: CampaignOptions, _ findings: FindingOptions) throws -> HuntReport {
+    let campaign = try TrialCampaign(.hunt, files, options, findings)
+    var searches: [HuntSearch] = []
+    for (index, target) in targets.enumerated() {
+      options.log(target.announcement)
+      let deadline = campaign.deadline(scenariosLeft: targets.count - index)
+      let search = try campaign.prepare(target.file) {
+        try HuntSearch(target, isGuided: isGuided, in: campaign, until: deadline)
+      }
+      guard let search else { continue }
+      searches.append(search)
+      guard options.slurm == nil else { continue }
+      let stop = runs == 0 ? .complete : try search.run(limit: runs)
+      try search.investigate()
+      if stop == .stopped { break }
+    }
+    if let slurm = options.slurm {
+      let hasWork = runs != 0 && !searches.allSatisfy(\.failsBeforeFaults)
+      if hasWork, try campaign.store.run(on: slurm) == .interrupted { throw Interrupted() }
+      for search in searches {
+        try search.trials.reload()
+        try search.investigate()
+      }
+    }
+    return try campaign.finish(searches.map(\.trials.stored.ledger.scenario))
+  }
+}
+
+/// A scenario file, prepared for a hunt.
+private struct HuntTarget {
+  let file: ScenarioFile
+  let seed: UInt64
+  /// The scenario at each sweep point, and its preparation.
+  let scenarios: [Scenario]
+  let points: [HuntPoint]
+
+  init(_ file: ScenarioFile, variations: [Scenario], seed: UInt64) throws {
+    self.file = file
+    self.seed = seed
+    let isVaried = file.scenario.sweep?.variations.isEmpty == false
+    scenarios = (isVaried ? variations : [file.scenario]).map { $0.changed { $0.seed = seed } }
+    let settings =
+      isVaried ? (file.scenario.sweep?.points ?? []).map { $0.map(\.text).joined(separator: ", ") } : [""]
+    func rejection(_ message: String) -> CommandError { CommandError(.badInput, "\(file.path): \(message)") }
+    for scenario in scenarios { try scenario.requireHostSupport(file.path) }
+    guard !scenarios.contains(where: { $0.cluster.program.processes?.isRealTime == true }) else {
+      throw rejection("the processes run in real time, so findings would not be reproducible")
+    }
+    points = zip(scenarios, settings).map { HuntPoint($0, settings: $1) }
+    guard !points.contains(where: \.lacksWorkload) else {
+      throw rejection("the scenario has no client operations for a hunt to check; add a workload")
+    }
+    guard !faultNames.isEmpty else { throw rejection("`hunt` excludes every fault kind; expected at least one") }
+  }
+
+  private var faultNames: [String] {
+    points.flatMap(\.kinds).distinct.map(\.name)
+      + (points.contains { !$0.plan.actions.isEmpty } ? ["the scenario's actions"] : [])
+  }
+
+  var announcement: String {
+    let times = [points[0].window.lowerBound, points[0].window.upperBound].map { HumanFormat.moment($0.count) }
+    var text =
+      "Hunting in \(file.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(faultNames.joined(separator: ", "))."
+    if !file.scenario.faults.isEmpty { text += " The scenario's own faults are ignored." }
+    if points.count > 1 { text += " The search time is split across \(points.count) sweep points." }
+    if points.contains(where: \.changesWorkload) { text += " Some runs change the workload to expose stale reads." }
+    for notice in points.compactMap(\.uncheckedNotice).distinct { text += " \(notice)" }
+    if points.contains(where: { $0.baseline.recovery != nil && $0.baseline.workload?.hasFinalReads == true }) {
+      text +=
+        " Runs that stop the clients early or shorten their timeout do not check the time bound of `recovers`."
+    }
+    return text + points.compactMap(\.durationWarning).distinct.map { "\nwarning: \($0)" }.joined()
+  }
+}
+
+/// The hunt in one scenario.
+private final class HuntSearch: Strategy {
+  let trials: ScenarioTrials
+  /// Whether a process exits in the baseline run before any fault would start, so that a search is pointless.
+  let failsBeforeFaults: Bool
+  private let target: HuntTarget
+  private let baseline: RunResult
+  private let baselineBehaviors: [UInt64]
+  private var fuzzer: Fuzzer
+  private let line: StatusLine
+  private var points: [HuntPoint] { target.points }
+  private var options: CampaignOptions { trials.campaign.options }
+
+  init(
+    _ target: HuntTarget, isGuided wantsGuidance: Bool, in campaign: TrialCampaign,
+    until deadline: ContinuousClock.Instant?
+  ) throws {
+    self.target = target
+    line = StatusLine(isOn: !campaign.options.isQuiet, logs: true)
+    let start = ContinuousClock.now
+    let points = target.points
+    let system = try SystemUnderTest(points.map(\.baseline), at: target.file.path, outputs: campaign.outputs)
+    var isGuided = wantsGuidance
+    var first = try Self.runWithoutFaults(at: points[0], isGuided: &isGuided)
+    try system?.record(first.report.accesses)
+    baseline = first.run.result
+    let exit = baseline.violations.first.flatMap { $0.invariant.description == "process-runs" ? $0.at : nil }
+    failsBeforeFaults = points.count == 1 && exit ?? .never < .zero + points[0].window.lowerBound
+    if failsBeforeFaults { Terminal.log("A process exits before the fault window, so the search is skipped.\n") }
+    fuzzer = Fuzzer(
+      points, seed: target.seed, isGuided: isGuided, shard: campaign.options.shard, baseline: &first.run)
+    baselineBehaviors = first.run.record.feedback?.behaviors ?? []
+    trials = try ScenarioTrials(
+      campaign, path: target.file.path, baseline: baseline,
+      identity: "\(wantsGuidance) \(target.file.scenario.huntText) \(points.map(\.settings))",
+      points: points.map(\.settings),
+      system, since: start, until: deadline)
+    if baseline.verdict == .violation, !trials.stored.ledger.runs.contains(where: { $0.number == 0 }) {
+      _ = try trials.add(first.report, first.run.record, point: 0)
+    }
+    trials.stored.plan = plan
+    let rechecks = trials.stored.ledger.rechecks(at: points)
+    fuzzer.rechecks = rechecks.due
+    trials.stored.plan.excluded = rechecks.excluded
+    try trials.save()
+  }
+
+  /// Executes the fault-free baseline run, which detects a cluster that is broken regardless of faults.
+  private static func runWithoutFaults(at point: HuntPoint, isGuided: inout Bool) throws -> (
+    run: (result: RunResult, record: TrialRecord), report: RunReport
+  ) {
+    func perform(isGuided: Bool) throws -> (run: (result: RunResult, record: TrialRecord), report: RunReport) {
+      var run: (result: RunResult, record: TrialRecord)?
+      let report = try RunReport(number: 0, of: point.baseline.name) {
+        let finished = try FuzzJob.baseline(isGuided: isGuided).perform(at: point) { !Interruption.isRequested }
+        run = finished
+        return finished
+      }
+      guard let run, !Interruption.isRequested else { throw Interrupted() }
+      return (run, report)
+    }
+    var first = try perform(isGuided: isGuided)
+    // A program that verifies its own code detects the coverage probes.
+    if first.run.result.verdict != .pass, !first.run.result.files.isEmpty {
+      var plain = try perform(isGuided: false)
+      plain.report.accesses += first.report.accesses
+      first.report.accesses = plain.report.accesses
+      if plain.run.result.digest != first.run.result.digest {
+        Terminal.log(
+          "warning: coverage probes change the program's behavior, so the hunt falls back to --independent\n")
+        isGuided = false
+        first = plain
+      }
+    }
+    let result = first.run.result
+    if let reason = result.nondeterminismReason {
+      Terminal.log("warning: findings may not be reproducible, because \(reason)\n")
+    }
+    guard result.verdict == .inconclusive else { return first }
+    throw UntestableScenario(verdict: .inconclusive, description: "Without a fault, \(result.summary().headline)")
+  }
+
+  private var plan: TrialPlan {
+    var plan = TrialPlan()
+    plan.notices = points.compactMap(\.uncheckedNotice).distinct
+    plan.points = points.map(\.settings)
+    plan.expectsFailover = points.contains(where: \.expectsFailover)
+    plan.findsLeader = points.contains(where: \.countsFailovers)
+    for mark in baseline.marks where MarkCount.isProperty(mark.name) { plan.assertions[mark.name] = mark.count > 0 }
+    // Most built-in rare events concern simulated disks and links.
+    if baseline.recovery == nil { plan.rareEvents = baseline.marks.map(\.name) }
+    return plan
+  }
+
+  // MARK: Search
+
+  func run(limit: Int?) throws -> Executor.Stop {
+    guard !failsBeforeFaults else { return .complete }
+    let start = ContinuousClock.now
+    fuzzer.runsLeft = limit ?? .max
+    fuzzer.accepted = trials.stored.ledger.accepted
+    fuzzer.inherited = trials.stored.inherited.compactMap { stored in
+      // The corpus only saves time, so a schedule that no longer fits the scenario is not missed.
+      guard let index = points.firstIndex(where: { $0.settings == stored.settings }),
+        let trial = try? stored.trial(at: points[index]), points[index].allows(trial)
+      else { return nil }
+      return (index, stored)
+    }
+    fuzzer.resume(after: trials.stored.ledger.runs.filter { $0.number > 0 }.map { ($0.number, $0.record) })
+    var strategy = self
+    let stop = try trials.campaign.store.run(
+      &strategy, subject: { [target] in TrialJob.subject(target.scenarios[$0], target.points[$0]) }
+    ) { [self] in
+      let ledger = trials.stored.ledger
+      let counts = [
+        (ledger.runs.count, "run"), (fuzzer.behaviorCount, "behavior"), (ledger.findings.count, "finding"),
+      ]
+      line.show(
+        "\(HumanFormat.duration(start.elapsed.count)): "
+          + counts.map { HumanFormat.count(UInt64($0), $1) }.joined(separator: ", "))
+      return trials.hasTime
+    }
+    line.clear()
+    trials.stored.inherited = fuzzer.inherited.map(\.trial)
+    try trials.save()
+    guard stop != .interrupted else {
+      options.log(stop)
+      throw Interrupted()
+    }
+    let cpu = HumanFormat.duration(trials.cpuTime.count)
+    options.log(
+      "The search took \(HumanFormat.duration(start.elapsed.count)), and its runs used \(cpu) of CPU time. Rerun the command to continue."
+    )
+    return stop
+  }
+
+  func next() -> TrialJob? { fuzzer.next().map(TrialJob.init) }
+
+  func observe(_ report: RunReport, of trialJob: TrialJob) throws -> Bool {
+    guard var record = report.record else { preconditionFailure("each run of a hunt has a record") }
+    let job = trialJob.job
+    let point = points[job.point]
+    if record.verdict < .violation {
+      record.recheck = job.recheck
+      record.schedule = StoredTrial(try job.trial(at: point), at: point)
+    }
+    fuzzer.add(&record)
+    let (shown, continues) = try trials.add(report, record, point: job.point)
+    for finding in shown {
+      line.clear()
+      let settings = point.settings.isEmpty ? "" : "\n  with \(point.settings)"
+      let cpu = HumanFormat.duration(trials.cpuTime.count)
+      options.log(
+        "After \(cpu) of CPU time, run \(job.number) shows \(finding.id): \(finding.summary.prefix(300))\(settings)"
+      )
+    }
+    return continues
+  }
+
+  // MARK: Findings
+
+  func investigate() throws {
+    trials.stored.plan.notices = try coverageNotices() + points.compactMap(\.uncheckedNotice).distinct
+    try trials.investigate { run in
+      try trial(of: run).map { $0.point.scenario(of: $0.trial) }
+    } _: { finding, example, investigation in
+      guard case (var trial, let point)? = try trial(of: example) else { return nil }
+      trial.setup.allowedExits.removeAll { $0 == finding.id }
+      guard let investigation else { return point.scenario(of: trial) }
+      return investigation.shrink(&finding, trial, at: point, budget: fuzzer.budget)
+    }
+  }
+
+  private func trial(of run: TrialRun) throws -> (trial: HuntTrial, point: HuntPoint)? {
+    guard let stored = run.record.schedule, let point = points.first(where: { $0.settings == stored.settings })
+    else { return nil }
+    return (try stored.trial(at: point), point)
+  }
+
+  /// Writes the uncalled functions to a file, and returns sentences about the coverage.
+  private func coverageNotices() throws -> [String] {
+    guard !failsBeforeFaults else { return [] }
+    let seen = Set(baselineBehaviors + trials.stored.ledger.runs.flatMap { $0.record.feedback?.behaviors ?? [] })
+    let behaviors =
+      "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(baselineBehaviors.count) of them without faults."
+    var counts: [String] = []
+    var lines = ""
+    for file in baseline.files.distinct {
+      let missed = file.functions.filter { !seen.contains(ProgramFile.behavior(of: $0)) }
+      let called = file.functions.count - missed.count
+      guard called > 0 else { continue }
+      counts.append(
+        "\(HumanFormat.count(UInt64(called))) of \(HumanFormat.count(UInt64(file.functions.count))) in \(file.name)"
+      )
+      lines += missed.sorted().map { "\(file.name) \($0)\n" }.joined()
+    }
+    guard !counts.isEmpty else {
+      let isExpected = baseline.startedFiles != nil && fuzzer.isGuided
+      return [behaviors]
+        + (isExpected
+          ? ["Function coverage is unavailable, because it requires native executables with symbols."] : [])
+    }
+    let path = "\(options.directory)/unreached-\(baseline.scenario.name).txt"
+    try OutputFile.write(lines.utf8, to: path)
+    return [behaviors, "Functions called: \(counts.listed).\(lines.isEmpty ? "" : " \(path) lists the others.")"]
+  }
+}
+
+/// A run of a hunt in a worker process.
+struct TrialJob: WorkerJob {
+  let job: FuzzJob
+
+  var subject: Int { job.point }
+
+  /// The first line has the settings of the sweep point, and the scenario follows.
+  static func subject(_ scenario: Scenario, _ point: HuntPoint) -> String {
+    point.settings + "\n" + ScenarioWriter.yaml(scenario)
+  }
+
+  static func readSubject(_ text: String) throws -> HuntPoint {
+    let settings = text.prefix { $0 != "\n" }
+    return HuntPoint(
+      try ScenarioReader.read(text: String(text.dropFirst(settings.count)), file: "<job>"),
+      settings: String(settings))
+  }
+
+  func perform(on point: HuntPoint) throws -> RunReport {
+    try RunReport(number: UInt64(job.number), of: point.baseline.name) { try job.perform(at: point) }
+  }
+
+  func output(after loss: WorkerLoss) -> RunReport { RunReport(number: UInt64(job.number), after: loss) }
+}

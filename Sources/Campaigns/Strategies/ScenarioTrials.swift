@@ -1,0 +1,220 @@
+import FaultlineArtifacts
+import FaultlineConsole
+import FaultlineExecutor
+import FaultlineFuzzer
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineRun
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineShrinker
+import FaultlineStore
+import FaultlineSystem
+import FaultlineText
+import FaultlineTriage
+import Foundation
+
+/// One scenario of a `TrialCampaign`: stores its runs, and investigates its findings.
+final class ScenarioTrials {
+  /// Returns the scenario of a failing run, shrunk if there is an investigation; nil if the failure does not reproduce.
+  typealias Reproducer = (inout KnownFinding, _ example: TrialRun, Investigation?) throws -> Scenario?
+
+  private static let maxShrunkFindings = 8
+  private static let maxInheritedSchedules = 500
+  /// The number of runs that a finding costs even without shrinking.
+  private static let runsPerFinding = 4
+  /// The number of seeds that `run` tries if there was no time to find out how many fail.
+  private static let defaultSeeds = 10
+
+  let campaign: TrialCampaign
+  var stored: StoredTrials
+  /// The CPU time of the runs that this command has added.
+  private(set) var cpuTime = Nanoseconds.zero
+  private let set: Int64
+  private let deadline: ContinuousClock.Instant?
+  private let start: ContinuousClock.Instant
+  private let runTime: Duration
+
+  private var store: CampaignStore { campaign.store }
+  private var directory: String { campaign.options.directory }
+
+  /// Registers a scenario, and loads what is still valid of its earlier results.
+  ///
+  /// - Parameters:
+  ///   - baseline: the run without added faults, which began at `start`.
+  ///   - identity: the options that affect which runs are made.
+  ///   - points: the settings of each sweep point.
+  init(
+    _ campaign: TrialCampaign, path: String, baseline: RunResult, identity: String, points: [String],
+    _ system: SystemUnderTest?,
+    since start: ContinuousClock.Instant, until deadline: ContinuousClock.Instant?
+  ) throws {
+    self.campaign = campaign
+    self.start = start
+    self.deadline = deadline
+    runTime = ContinuousClock.now - start
+    let name = baseline.scenario.name
+    let results = campaign.store.results
+    var stored = try StoredTrials(of: name, in: results)
+    let text = ScenarioWriter.brief(
+      baseline.scenario, in: URL(fileURLWithPath: path).deletingLastPathComponent().path)
+    let command = Invocation.command([stored.ledger.command, path])
+    let plan = PlannedSet(
+      scenario: name, path: path, text: "\(text)# \(identity)\n# baseline \(baseline.digest)\n",
+      version: Version.current,
+      // Nodes that are written in Swift are part of this executable.
+      build: Version.isExact ? Version.commit : Version.build, seeds: 0...0,
+      points: points.map { .init(settings: $0, command: command) })
+    set = try campaign.store.enter(plan, system, replacesPlan: true) {
+      let corpus = stored.ledger.runs.filter { $0.record.verdict == .pass }.compactMap(\.record.schedule)
+      stored.inherited = Array((stored.inherited + corpus.reversed()).distinct.suffix(Self.maxInheritedSchedules))
+      stored.ledger.beginVersion()
+      try stored.save(in: results)
+    }
+    self.stored = try StoredTrials(of: name, in: results)
+    self.stored.ledger.apply(campaign.listed)
+  }
+
+  func save() throws { try stored.save(in: store.results) }
+
+  /// Lets Slurm make the runs, and loads them.
+  func reload() throws {
+    stored = try StoredTrials(of: stored.ledger.scenario, in: store.results)
+    stored.ledger.apply(campaign.listed)
+  }
+
+  /// Stores a run. Returns the findings that it is the first to show, and whether the campaign should go on.
+  func add(_ report: RunReport, _ record: TrialRecord, point: Int) throws -> (
+    shown: [KnownFinding], continues: Bool
+  ) {
+    var row = report.row
+    row.trial = try ResultSet.encoded(record)
+    try store.add((set, point, row), accesses: report.accesses)
+    cpuTime = cpuTime + Nanoseconds(row.cpuNS)
+    let shown = stored.ledger.add(TrialRun(number: Int(row.summary.seed), sentence: row.sentence ?? "", record))
+    let accepted = stored.ledger.accepted
+    let isFailure = record.symptoms.contains { !accepted.contains($0.id(among: accepted.contains)) }
+    return (shown, !(campaign.options.failsFast && isFailure))
+  }
+
+  /// The indices of the findings that need files or shrinking, those that fail the job first.
+  private var pending: [Int] {
+    guard campaign.options.writesReports else { return [] }
+    let findings = stored.ledger.findings
+    let indices = findings.indices.filter { index in
+      let finding = findings[index]
+      guard stored.ledger.example(of: finding.id) != nil else { return false }
+      let hasFiles =
+        finding.reproduction?.isDeterministic == true
+        && CommandResolver.exists("\(directory)/\(finding.fileName).yaml")
+      return !hasFiles || Self.needsShrinking(finding)
+    }
+    return indices.filter { findings[$0].status == .open } + indices.filter { findings[$0].status != .open }
+  }
+
+  private static func needsShrinking(_ finding: KnownFinding) -> Bool {
+    finding.status == .open && !finding.isShrunk
+  }
+
+  /// Whether the search may go on. It leaves time for its findings: up to a third for shrinking, and half in all.
+  var hasTime: Bool {
+    guard let deadline else { return true }
+    let findings = pending.map { stored.ledger.findings[$0] }
+    let shrinking = min(
+      campaign.findingOptions.shrinkTime * findings.count(where: Self.needsShrinking), (deadline - start) / 3)
+    let reserve = min(shrinking + runTime * Self.runsPerFinding * findings.count, (deadline - start) / 2)
+    return ContinuousClock.now + reserve < deadline
+  }
+
+  // MARK: Investigation
+
+  /// Shrinks the new findings, and writes a scenario and a report for each finding that has failed in this version.
+  ///
+  /// - Parameter scenario: returns the scenario of a stored run; nil if it cannot be rebuilt.
+  func investigate(scenario: (TrialRun) throws -> Scenario?, _ reproduce: Reproducer) throws {
+    try save()
+    let pending = pending
+    for (position, index) in pending.enumerated() {
+      var finding = stored.ledger.findings[index]
+      guard let example = stored.ledger.example(of: finding.id), let original = try scenario(example) else {
+        continue
+      }
+      let left = pending.count - position
+      let available = deadline.map { ($0 - .now) / left - runTime * Self.runsPerFinding }
+      if example.record.verdict < .violation {
+        // The run would crash this process too.
+        finding.isShrunk = true
+        finding.reproduction = .init()
+        finding.reproduction?.faults = KnownFinding.Reproduction.describe(original.faults)
+        try write(original, as: finding.fileName + ".yaml", comment: finding.summary)
+      } else {
+        let line = StatusLine(isOn: !campaign.options.isQuiet, logs: true)
+        defer { line.clear() }
+        let shrinks = Self.needsShrinking(finding) && position < Self.maxShrunkFindings
+        let limit = min(campaign.findingOptions.shrinkTime, available ?? campaign.findingOptions.shrinkTime)
+        let shrunk = try reproduce(
+          &finding, example, shrinks ? investigation(of: finding.id, within: limit, line) : nil)
+        try keep(&finding, shrunk ?? original, until: deadline.map { .now + ($0 - .now) / left })
+      }
+      stored.ledger.findings[index] = finding
+      try save()
+    }
+    if let run = stored.inconclusiveRuns.first?.first, let scenario = try scenario(run) {
+      try write(scenario, as: stored.inconclusiveFileName, comment: run.sentence)
+    }
+    // A failure also stops reproducing if the program is fixed while it is shrunk.
+    try store.checkInputs(of: set)
+  }
+
+  private func investigation(of id: String, within limit: Duration, _ line: StatusLine) -> Investigation {
+    var control = Shrinker.Control(jobs: campaign.options.workers.count)
+    control.isInterrupted = { Interruption.isRequested }
+    control.onProgress = {
+      line.show("Shrinking \(id): \(HumanFormat.count(UInt64($0.size.faults), "fault")) left after \($0.runs) runs")
+    }
+    return Investigation(within: limit, control)
+  }
+
+  /// Runs a finding's scenario once more, and stores the scenario and the files of that run.
+  private func keep(_ finding: inout KnownFinding, _ plain: Scenario, until deadline: ContinuousClock.Instant?)
+    throws
+  {
+    var result = try Run(plain).perform(rendersReport: true, progress: { _ in !Interruption.isRequested })
+    guard !Interruption.isRequested else { throw Interrupted() }
+    let scenario = plain.changed {
+      $0.finding = FindingReference(id: finding.id, seeds: finding.seeds ?? Self.defaultSeeds)
+    }
+    let file = finding.fileName + ".yaml"
+    guard
+      let symptom = (result.symptoms + result.allowedExits).first(where: { $0.matches(finding.id) })
+        ?? result.symptoms.first
+    else {
+      finding.reproduction = .init()
+      finding.reproduction?.isDeterministic = false
+      return try write(plain, as: file, comment: "This run failed, but the failure did not reproduce.")
+    }
+    if finding.status == .open {
+      // Without a diagnosis, the report only lacks the lost data that causes the failure.
+      let diagnosed = try? result.diagnosed { !Interruption.isRequested && deadline.map { .now < $0 } ?? true }
+      guard !Interruption.isRequested else { throw Interrupted() }
+      result = diagnosed ?? result
+    }
+    finding.summary = symptom.detail ?? result.sentence
+    try write(scenario, as: file, comment: "\(finding.id): \(scenario.name) \(finding.summary)")
+    let root = "\(directory)/\(finding.fileName)"
+    try ConfinedPath(root).rejectSymlinks()
+    try? FileManager.default.removeItem(atPath: root)
+    let summary = result.summary(
+      version: Version.current, replay: Invocation.command(["run", "\(directory)/\(file)"]))
+    let files = try RunStore(root: root).keep(
+      result, summary, rendersReport: result.events <= Run.maxRenderedEvents)
+    finding.reproduction = .init(result)
+    finding.reproduction?.runName = files.pathParts.last
+    if symptom.detail != nil { finding.reproduction?.evidence = [] }
+  }
+
+  private func write(_ scenario: Scenario, as name: String, comment: String) throws {
+    let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: directory)
+    try OutputFile.write(text.utf8, to: "\(directory)/\(name)", what: "scenario")
+  }
+}

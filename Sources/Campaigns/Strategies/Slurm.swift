@@ -1,0 +1,172 @@
+import FaultlineConsole
+import FaultlineExecutor
+import FaultlinePrimitives
+import FaultlineStore
+import FaultlineSystem
+import Foundation
+
+/// Runs any campaign on Slurm: a job array with one shard per task, followed by a job that merges the shards. All
+/// nodes must have access to the campaign's directory.
+///
+/// Meanwhile, `DIR/parts/K` holds the results of shard K, which start as a copy of the earlier results, and `DIR/slurm`
+/// holds the scripts, logs and exit codes. Both are removed after the merge.
+package struct Slurm {
+  private static let attempts = 2
+  /// The exit codes of a shard that has stored its results.
+  private static let verdictCodes = ["0", "1", "2", "3", "70"]
+
+  private let shards: Int
+  /// The user's options for `sbatch`.
+  private let sbatch: [String]
+  /// The arguments of the command, which each task repeats.
+  private let arguments: [String]
+
+  package init(shards: Int, sbatch: [String], arguments: [String]) {
+    self.shards = shards
+    self.sbatch = sbatch
+    self.arguments = arguments
+  }
+
+  package static func directory(ofShard number: Int, in directory: String) -> String {
+    "\(directory)/parts/\(number)"
+  }
+
+  static func removeShards(in directory: String) throws {
+    for path in ["\(directory)/parts", "\(directory)/slurm"]
+    where FileManager.default.fileExists(atPath: "\(directory)/slurm/array.sh") {
+      try FileManager.default.removeItem(atPath: path)
+    }
+  }
+
+  /// Blocks until the merged results have replaced `results`, or Ctrl-C has canceled the jobs.
+  func run(from results: ResultSet, _ options: CampaignOptions) throws -> Executor.Stop {
+    let directory = URL(fileURLWithPath: options.directory).path
+    let jobs = Jobs(directory: "\(directory)/slurm", options: sbatch)
+    // Slurm opens the log files itself, so check for symlinks first.
+    try ConfinedPath(directory).rejectSymlinksRecursively()
+    let parts = (1...shards).map { Self.directory(ofShard: $0, in: directory) }
+    for part in parts where !ResultSet.exists(in: part) { _ = try ResultSet.merge([directory], into: part) }
+    let line = StatusLine(isOn: !options.isQuiet, logs: true)
+    defer { line.clear() }
+    // A shard of an earlier attempt resumes, or finds that its results are stale.
+    var left = Array(1...shards)
+    for attempt in 1...Self.attempts {
+      if attempt > 1 {
+        options.log("Retrying \(HumanFormat.count(UInt64(left.count), "shard")) that did not finish")
+      }
+      for number in left { try? FileManager.default.removeItem(atPath: "\(jobs.directory)/\(number).end") }
+      let array = try jobs.submit("array", taskScript(jobs), ["--array=\(Self.ranges(left))"])
+      let merge = try jobs.submit(
+        "merge", mergeScript(parts, into: directory, jobs), ["--dependency=afterany:\(array)"])
+      let hasEnded = jobs.wait(for: [array, merge]) {
+        line.show(
+          "\(HumanFormat.count(UInt64(parts.compactMap(ResultSet.count).reduce(0, +)), "stored run")) in job \(array)"
+        )
+      }
+      guard hasEnded else { return .interrupted }
+      left = (1...shards).filter { !Self.verdictCodes.contains(jobs.exitCode(of: "\($0)")) }
+      guard left.isEmpty else { continue }
+      guard Self.verdictCodes.contains(jobs.exitCode(of: "merge")) else {
+        throw CommandError(.internalError, "the shards could not be merged: see \(jobs.directory)/merge.log")
+      }
+      try Self.removeShards(in: directory)
+      return .complete
+    }
+    let names = left.prefix(5).map { "\(parts[$0 - 1]) (\(jobs.directory)/\($0).log)" }.joined(separator: ", ")
+    throw CommandError(
+      .internalError, "\(HumanFormat.count(UInt64(left.count), "shard")) did not finish in two attempts: \(names)")
+  }
+
+  private func taskScript(_ jobs: Jobs) -> String {
+    """
+    #!/bin/sh
+    export FAULTLINE_COMMAND=\(Invocation.shell([Invocation.program]))
+    \(Invocation.shell([Invocation.executable.path, arguments[0]])) --slurm-task "$SLURM_ARRAY_TASK_ID/\(shards)" \(Invocation.shell(Array(arguments.dropFirst())))
+    echo $? >\(Invocation.shell([jobs.directory]))/"$SLURM_ARRAY_TASK_ID".end
+
+    """
+  }
+
+  /// Returns a script that merges the shards if all are complete. It works even after the submitting command exits.
+  private func mergeScript(_ parts: [String], into directory: String, _ jobs: Jobs) -> String {
+    """
+    #!/bin/sh
+    cd \(Invocation.shell([jobs.directory])) && rm -f merge.end || exit 74
+    for part in $(seq 1 \(shards)); do
+      grep -qxE '\(Self.verdictCodes.joined(separator: "|"))' "$part".end || exit 75
+    done
+    \(Invocation.shell([Invocation.executable.path, "merge"] + parts + ["--out", directory, "--replace", "--quiet"]))
+    echo $? >merge.end
+
+    """
+  }
+
+  /// Formats sorted numbers as Slurm array ranges, such as `1-3,7`.
+  private static func ranges(_ numbers: [Int]) -> String {
+    var set = RangeSet<Int>()
+    for number in numbers { set.insert(contentsOf: number..<number + 1) }
+    return set.ranges.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound - 1)" }.joined(
+      separator: ",")
+  }
+}
+
+/// Submits and monitors jobs through the Slurm command-line tools.
+private struct Jobs {
+  private static let liveStates = [
+    "PENDING", "RUNNING", "COMPLETING", "CONFIGURING", "SUSPENDED", "REQUEUED", "RESIZING", "STOPPED",
+  ]
+
+  /// The absolute path of the directory for scripts and logs.
+  let directory: String
+  let options: [String]
+
+  /// Submits a script and returns the job ID. A job named `array` gets one log file per task.
+  func submit(_ name: String, _ script: String, _ extraArguments: [String]) throws -> String {
+    let path = "\(directory)/\(name).sh"
+    try OutputFile.write(script.utf8, to: path, createsDirectory: true)
+    let own = [
+      "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1",
+      "--output=\(directory)/\(name == "array" ? "%a" : name).log",
+      "--chdir=\(FileManager.default.currentDirectoryPath)",
+    ]
+    // The output is `ID` or `ID;CLUSTER`.
+    return String(
+      try Self.tool("sbatch", own + options + extraArguments + [path]).prefix { $0 != ";" && !$0.isNewline })
+  }
+
+  /// Waits until the jobs have left the queue. After Ctrl-C, cancels them and returns false.
+  func wait(for jobs: [String], tick: () -> Void) -> Bool {
+    while jobs.contains(where: isInQueue), !Interruption.isRequested {
+      tick()
+      for _ in 0..<20 where !Interruption.isRequested { usleep(100_000) }
+    }
+    if Interruption.isRequested { _ = try? Self.tool("scancel", jobs) }
+    // Files that another node wrote may appear with a short delay.
+    usleep(200_000)
+    return !Interruption.isRequested
+  }
+
+  /// Returns the exit code that a script has recorded, or an empty string if it has not ended.
+  func exitCode(of name: String) -> String {
+    String(decoding: ConfinedPath("\(directory)/\(name).end").contents()?.dropLast() ?? Data(), as: UTF8.self)
+  }
+
+  private func isInQueue(_ job: String) -> Bool {
+    // Slurm forgets a job some minutes after its end, and `squeue` then fails.
+    let output = try? Self.tool("squeue", ["--noheader", "--jobs=\(job)", "--states=all", "--format=%T"])
+    return output?.split(whereSeparator: \.isWhitespace).contains { Self.liveStates.contains(String($0)) } ?? false
+  }
+
+  /// Runs a Slurm command and returns its standard output.
+  private static func tool(_ name: String, _ arguments: [String]) throws -> String {
+    let tool = try ChildProcess(["/usr/bin/env", name] + arguments, errors: .kept)
+    let text = tool.rest()
+    switch tool.wait().status {
+    case 0: return text
+    case 127: throw CommandError(.missingTool, "\(name) was not found; add Slurm's commands to the PATH")
+    default:
+      throw CommandError(
+        .internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")
+    }
+  }
+}

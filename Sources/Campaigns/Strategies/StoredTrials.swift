@@ -1,0 +1,197 @@
+import FaultlineConsole
+import FaultlineFuzzer
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineStore
+import FaultlineSystem
+import FaultlineText
+import FaultlineTriage
+
+/// What the report of a scenario needs to know besides the runs.
+struct TrialPlan: Codable {
+  var notices: [String] = []
+  /// The sweep points of a hunt, by their settings.
+  var points: [String] = []
+  var findsLeader = false
+  var expectsFailover = false
+  /// The rare events that a simulated program can reach.
+  var rareEvents: [String] = []
+  /// The assertions that the baseline run declared, and whether it reached them.
+  var assertions: [String: Bool] = [:]
+  /// The IDs of the findings whose faults the scenario no longer allows.
+  var excluded: [String] = []
+  /// Nil for a hunt.
+  var crashes: CrashPlan?
+}
+
+/// The stored runs and findings of one scenario of `hunt` or `crashes`.
+struct StoredTrials {
+  var plan: TrialPlan { didSet { tellLedger() } }
+  var ledger: FindingLedger
+  /// The schedules of earlier versions that remain to be replayed.
+  var inherited: [StoredTrial]
+
+  private var scenario: String { ledger.scenario }
+
+  init(of scenario: String, in results: ResultSet) throws {
+    plan = try results.notes(TrialPlan.self, "plan", of: scenario).first ?? TrialPlan()
+    inherited = try results.notes([StoredTrial].self, "corpus", of: scenario).first ?? []
+    let findings = try results.notes(KnownFinding.self, "finding", of: scenario).sorted { $0.number < $1.number }
+    ledger = FindingLedger(scenario: scenario, command: try results.kind().rawValue, findings: findings)
+    tellLedger()
+    for (number, sentence, record) in try results.trials(TrialRecord.self, of: scenario) {
+      ledger.add(TrialRun(number: number, sentence: sentence, record))
+    }
+    ledger.update()
+  }
+
+  private mutating func tellLedger() {
+    ledger.crashPlan = plan.crashes
+    ledger.points = plan.points
+  }
+
+  /// Stores everything except the runs. Each finding gets a number that no other one in the store has.
+  mutating func save(in results: ResultSet) throws {
+    ledger.update()
+    let others = try results.notes(KnownFinding.self, "finding", of: nil).filter { $0.scenario != scenario }
+    var taken = Set(others.map(\.number) + [0])
+    var last = max(taken.max() ?? 0, ledger.findings.map(\.number).max() ?? 0)
+    for index in ledger.findings.indices where !taken.insert(ledger.findings[index].number).inserted {
+      last += 1
+      ledger.findings[index].number = last
+      ledger.findings[index].reproduction = nil
+    }
+    let findings = ledger.findings.map { ("finding", $0.id, $0 as any Encodable) }
+    try results.store(notes: findings + [("plan", "", plan), ("corpus", "", inherited)], of: scenario)
+  }
+
+  /// The inconclusive runs by reason, the most frequent first.
+  var inconclusiveRuns: [[TrialRun]] {
+    let groups = ledger.runs.filter { $0.record.verdict == .inconclusive }.grouped {
+      Symptom("", message: $0.sentence)
+    }
+    return groups.map(\.elements).sorted { ($0.count, $1[0].number) > ($1.count, $0[0].number) }
+  }
+
+  var inconclusiveFileName: String { "inconclusive-\(scenario).yaml" }
+
+  // MARK: Report
+
+  func report(path: String, in results: ResultSet) throws -> HuntReport.Scenario {
+    var report = HuntReport.Scenario(name: scenario, path: path)
+    let runs = ledger.runs.filter { $0.number > 0 }
+    report.runs = Dictionary(runs.map { ($0.record.verdict.rawValue, 1) }, uniquingKeysWith: +)
+    report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario))
+    report.findings = ledger.report.map { describe($0.finding, $0.entry, in: results.directory) }
+    report.notices = plan.notices
+    if case let missed = report.tested.rareEvents.filter({ $0.runs == 0 }), !missed.isEmpty {
+      report.notices.append("Never reached: \(missed.map(\.name).joined(separator: ", ")).")
+    }
+    report.missingTrials = plan.crashes.map { $0.trials - runs.count }
+    if let trials = plan.crashes?.trials, runs.count < trials {
+      report.notices.append("\(trials - runs.count) of the \(trials) trials were not run.")
+    }
+    report.inconclusiveExample =
+      inconclusiveRuns.isEmpty ? nil : command(running: inconclusiveFileName, in: results.directory)
+    let hasFailed = report.findings.contains(where: \.verdict.isFailure)
+    let failsWithoutFaults = hasFailed && ledger.runs.contains { $0.number == 0 }
+    report.inconclusiveReasons = failsWithoutFaults ? [] : inconclusiveReasons(runs, report, hasFailed: hasFailed)
+    report.verdict = .overall(
+      report.findings.map(\.verdict) + [.pass], inconclusiveReasons: report.inconclusiveReasons)
+    return report
+  }
+
+  private func command(running file: String, in directory: String) -> String? {
+    CommandResolver.exists("\(directory)/\(file)") ? Invocation.command(["run", "\(directory)/\(file)"]) : nil
+  }
+
+  private func describe(_ finding: KnownFinding, _ entry: HuntReport.Finding, in directory: String)
+    -> HuntReport.Finding
+  {
+    var entry = entry
+    if entry.state == .unconfirmed, plan.excluded.contains(finding.id) {
+      entry.verdict = .pass
+      entry.note = "Not rechecked, because the scenario no longer allows its faults."
+    }
+    guard let reproduction = finding.reproduction else { return entry }
+    entry.reproduce = command(running: finding.fileName + ".yaml", in: directory)
+    // The store may come from an untrusted cache.
+    if let name = reproduction.runName, name.allSatisfy({ $0.isHexDigit || $0 == "-" }), !scenario.contains("/") {
+      let report = "\(finding.fileName)/\(scenario)/\(name)/report.html"
+      entry.report = CommandResolver.exists("\(directory)/\(report)") ? report : nil
+    }
+    if !reproduction.isDeterministic {
+      entry.note = "The failure did not reproduce."
+      entry.reproduce = entry.reproduce.map { $0 + " --twice" }
+    } else if !finding.isShrunk, finding.status == .open, entry.verdict == .violation {
+      entry.note = "Shrinking timed out. Rerun the command to try again, or use `shrink`."
+    }
+    return entry
+  }
+
+  private func tested(_ records: [TrialRecord], marks: [String: Int]) -> HuntReport.Tested {
+    var tested = HuntReport.Tested()
+    tested.runsWithEffect = records.count(where: \.hadFault)
+    tested.faults = records.flatMap(\.faults).grouped { [$0.kind, $0.target] }.map { key, counts in
+      var sum = HuntReport.FaultCount(kind: key[0], target: key[1])
+      sum.injected = counts.reduce(0) { $0 + $1.injected }
+      sum.effective = counts.reduce(0) { $0 + $1.effective }
+      return sum
+    }.sorted { ($0.kind, $0.target) < ($1.kind, $1.target) }
+    tested.failovers = plan.findsLeader ? records.reduce(0) { $0 + $1.failovers } : nil
+    tested.restarts = records.reduce(0) { $0 + $1.restarts }
+    tested.automaticRestarts = records.reduce(0) { $0 + $1.automaticRestarts }
+    let recoveries = records.compactMap(\.recoveryNS).sorted()
+    tested.medianRecoveryNs = recoveries.isEmpty ? nil : recoveries[recoveries.count / 2]
+    tested.maxRecoveryNs = recoveries.last
+    let assertions = Set(marks.keys.filter(MarkCount.isProperty) + plan.assertions.keys).sorted()
+    tested.assertions = assertions.map { .init($0, runs: max(marks[$0] ?? 0, plan.assertions[$0] == true ? 1 : 0)) }
+    tested.rareEvents = plan.rareEvents.sorted().map { .init($0, runs: marks[$0] ?? 0) }
+    tested.inconclusive = inconclusiveRuns.map { .init($0[0].sentence, runs: $0.count) }
+    return tested
+  }
+
+  private func inconclusiveReasons(_ runs: [TrialRun], _ report: HuntReport.Scenario, hasFailed: Bool) -> [String] {
+    var reasons = report.findings.filter { $0.verdict == .inconclusive }.map { finding in
+      "The finding \(finding.id) has not failed, but is not confirmed as fixed. Rerun the command, with "
+        + (plan.crashes == nil ? "more time" : "all of its trials") + ", or set its status in the findings file."
+    }
+    let records = runs.map(\.record)
+    if !hasFailed, !records.isEmpty, !records.contains(where: \.isChecked),
+      records.contains(where: \.verdict.isFailure)
+    {
+      reasons.append("Accepted findings ended all conclusive runs early, so nothing else was checked.")
+    }
+    guard plan.crashes == nil else {
+      if runs.isEmpty { reasons.append("No trial was run.") }
+      let count = records.count { $0.verdict == .inconclusive }
+      return reasons
+        + (count > 0 ? ["\(HumanFormat.count(UInt64(count), "trial")) had an inconclusive result."] : [])
+    }
+    reasons += report.tested.assertions.filter { $0.runs == 0 }.map { "No run reached “\($0.name)”." }
+    if case let unsettled = runs.filter(\.record.mayHideFailure), let first = unsettled.first {
+      reasons.append(
+        "\(HumanFormat.count(UInt64(unsettled.count), "run")) may hide a failure, such as run \(first.number): \(first.sentence)."
+      )
+    }
+    if plan.expectsFailover, report.tested.failovers == 0 {
+      reasons.append(
+        "The leader never changed, so no failover was tested. Use a longer `duration` or shorter election "
+          + "timeouts. If the system has no automatic failover, set `settle: {skip: [failover]}`.")
+    }
+    if let reason = TrialRecord.inconclusiveReason(about: records) { return reasons + [reason] }
+    let conclusive = Set(records.filter { $0.verdict != .inconclusive }.map(\.feedback?.point))
+    let untested = plan.points.enumerated().filter { !conclusive.contains($0.offset) && !$0.element.isEmpty }
+    return reasons + untested.map { "No run with \($0.element) was conclusive." }
+  }
+}
+
+extension HuntReport {
+  /// Builds the report of a stored `hunt` or `crashes`.
+  package init(_ results: ResultSet) throws {
+    let sets = try results.sets().map(\.set)
+    self.init(
+      command: try results.kind().rawValue, version: sets.map(\.version).distinct.joined(separator: ", "),
+      scenarios: try sets.map { try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results) })
+  }
+}

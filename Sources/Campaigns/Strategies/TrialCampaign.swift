@@ -1,0 +1,176 @@
+import FaultlineArtifacts
+import FaultlineConsole
+import FaultlineHTML
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineStore
+import FaultlineSystem
+import FaultlineText
+import FaultlineTriage
+import Foundation
+
+/// The options of the campaigns that have findings.
+package struct FindingOptions {
+  /// The time limit for shrinking one finding.
+  package var shrinkTime: Duration
+  /// The path of the findings file; nil for the one beside the scenarios.
+  package var file: String?
+  /// Whether the findings file is rewritten.
+  package var updatesFile: Bool
+
+  package init(shrinkTime: Duration, file: String?, updatesFile: Bool) {
+    self.shrinkTime = shrinkTime
+    self.file = file
+    self.updatesFile = updatesFile
+  }
+}
+
+/// The run without added faults shows that a scenario cannot be tested.
+struct UntestableScenario: ErrorWithExitCode, CustomStringConvertible {
+  let verdict: Verdict
+  let description: String
+
+  var code: ExitStatus { ExitStatus(verdict) }
+}
+
+/// The part that `hunt` and `crashes` share: their store, the findings file, and the report.
+final class TrialCampaign {
+  let store: CampaignStore
+  let findingOptions: FindingOptions
+  /// The entries of the findings file.
+  let listed: [KnownFinding]
+  private let listPath: String
+  private let files: [ScenarioFile]
+  /// The reports of the scenarios that have no runs.
+  private var untested: [HuntReport.Scenario] = []
+
+  var options: CampaignOptions { store.options }
+  /// The paths that are not inputs of the programs under test.
+  var outputs: [String] { options.outputs + [listPath] }
+
+  init(
+    _ kind: ResultSet.Kind, _ files: [ScenarioFile], _ options: CampaignOptions, _ findingOptions: FindingOptions
+  )
+    throws
+  {
+    self.files = files
+    self.findingOptions = findingOptions
+    let home = (files[0].path as NSString).deletingLastPathComponent
+    listPath = findingOptions.file ?? (home as NSString).appendingPathComponent(ScenarioFiles.findingsName)
+    guard
+      FileManager.default.isReadableFile(atPath: listPath) || findingOptions.file == nil
+        || findingOptions.updatesFile
+    else {
+      throw CommandError(.badInput, "\(listPath): cannot read the findings file; create it with --update-findings")
+    }
+    listed = try Self.readList(listPath)
+    if findingOptions.updatesFile { try OutputFile.prepare(listPath) }
+    var options = options
+    options.workers.retriesCrashes = true
+    // A damaged store does not say which files are its own, so they are kept.
+    let discarded =
+      options.isFresh ? try? ResultSet.open(options.directory).notes(KnownFinding.self, "finding", of: nil) : []
+    store = try CampaignStore(kind, options)
+    for name in (discarded ?? []).flatMap({ [$0.fileName, $0.fileName + ".yaml"] })
+    where FileManager.default.fileExists(atPath: "\(options.directory)/\(name)") {
+      try FileManager.default.removeItem(atPath: "\(options.directory)/\(name)")
+    }
+  }
+
+  private static func readList(_ path: String) throws -> [KnownFinding] {
+    try FindingsFile.read(
+      String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self), path: path)
+  }
+
+  /// Returns the deadline for one of several scenarios, which share the remaining time equally.
+  func deadline(scenariosLeft: Int) -> ContinuousClock.Instant? {
+    options.deadline.map { .now + ($0 - .now) / scenariosLeft }
+  }
+
+  /// Returns the result of `prepare`, or nil if the scenario cannot be tested and the campaign has others.
+  func prepare<Search>(_ file: ScenarioFile, _ prepare: () throws -> Search) rethrows -> Search? {
+    do {
+      return try prepare()
+    } catch let error as UntestableScenario where files.count > 1 {
+      var report = HuntReport.Scenario(name: file.scenario.name, path: file.path)
+      report.verdict = error.verdict
+      report.inconclusiveReasons = [error.description]
+      untested.append(report)
+      return nil
+    }
+  }
+
+  /// Reports the open findings whose scenario seems to have been renamed, because nothing would recheck them.
+  private var orphans: [HuntReport.Scenario] {
+    let open = listed.filter { entry in
+      entry.status == .open && !files.contains { $0.scenario.name == entry.scenario }
+    }
+    // The scenarios of a file that was named explicitly can be anywhere.
+    guard findingOptions.file == nil, !open.isEmpty else { return [] }
+    let home = URL(fileURLWithPath: listPath).deletingLastPathComponent()
+    let others = ((try? FileManager.default.contentsOfDirectory(atPath: home.path)) ?? []).filter { name in
+      name.contains(/\.ya?ml$/) && name != ScenarioFiles.findingsName
+        && !files.contains { $0.path.pathParts.last == name }
+    }
+    let texts = others.compactMap { try? String(contentsOf: home.appendingPathComponent($0), encoding: .utf8) }
+    // A Compose project is named after its directory.
+    let mayExist = { (name: String) in texts.contains { $0.contains(name) || $0.contains("x-faultline") } }
+    return open.grouped(by: \.scenario).filter { !mayExist($0.key) }.map { name, findings in
+      var report = HuntReport.Scenario(name: name, path: listPath)
+      report.inconclusiveReasons = [
+        "\(listPath) lists \(findings.map(\.id).listed) as open, but no scenario beside it is named \(quoted(name)). "
+          + "Update the `scenario` of the entries, or remove them."
+      ]
+      return report
+    }
+  }
+
+  /// Writes the reports and the findings file. The report covers only `scenarios`, although the store may have others.
+  func finish(_ scenarios: [String]) throws -> HuntReport {
+    let results = store.results
+    let known = try results.notes(KnownFinding.self, "finding", of: nil).filter { scenarios.contains($0.scenario) }
+    // A hunt in another scenario may have updated the file meanwhile.
+    let others = try Self.readList(listPath).filter { entry in
+      !known.contains { $0.id == entry.id && $0.scenario == entry.scenario }
+    }
+    let list = FindingsFile.text(known + others)
+    let copy = "\(options.directory)/\(ScenarioFiles.findingsName)"
+    if findingOptions.updatesFile { try OutputFile.write(list.utf8, to: listPath) }
+    if resolvedPath(copy) != resolvedPath(listPath) { try OutputFile.write(list.utf8, to: copy) }
+    let all = try HuntReport(results)
+    var report = HuntReport(
+      command: all.command, version: all.version,
+      scenarios: all.scenarios.filter { scenarios.contains($0.name) } + untested + orphans)
+    let isRecorded = known.allSatisfy { finding in
+      listed.contains { $0.id == finding.id && $0.scenario == finding.scenario && $0.status == finding.status }
+    }
+    if !findingOptions.updatesFile, !isRecorded {
+      report.reminder = "\(listPath) is out of date. Replace it with \(copy), or pass --update-findings."
+    }
+    try report.write(to: options.directory)
+    options.log("The report is \(options.directory)/\(HTMLReportFile.name).")
+    if let reminder = report.reminder { options.log(reminder) }
+    return report
+  }
+}
+
+extension HuntReport {
+  package var json: Data {
+    get throws {
+      let encoder = JSONEncoder()
+      encoder.keyEncodingStrategy = .convertToSnakeCase
+      encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+      // Scripts search the text, and expect ordinary spaces.
+      return Data(
+        (String(decoding: try encoder.encode(self), as: UTF8.self).replacing("\u{A0}", with: " ") + "\n").utf8)
+    }
+  }
+
+  /// Writes the report as HTML, JSON and Markdown.
+  package func write(to directory: String) throws {
+    try OutputFile.write(HuntPage(self).bytes, to: "\(directory)/\(HTMLReportFile.name)")
+    try OutputFile.write(json, to: "\(directory)/report.json")
+    try OutputFile.write(markdown.utf8, to: "\(directory)/summary.md")
+  }
+}

@@ -1,0 +1,251 @@
+import FaultlineFuzzer
+import FaultlineOutcomes
+import FaultlineText
+
+/// A finished run of `hunt` or `crashes`.
+package struct TrialRun: Sendable {
+  /// The 1-based number of the run; 0 for a baseline run that failed.
+  package let number: Int
+  /// Describes the outcome; empty if the run passed.
+  package let sentence: String
+  package let record: TrialRecord
+
+  package init(number: Int, sentence: String, _ record: TrialRecord) {
+    self.number = number
+    self.sentence = sentence
+    self.record = record
+  }
+}
+
+/// The trials of `crashes`.
+package struct CrashPlan: Codable, Sendable {
+  package let trials: Int
+  /// The options that select the trials, such as `--until 2s`.
+  package let options: String
+
+  package init(trials: Int, options: String) {
+    self.trials = trials
+    self.options = options
+  }
+}
+
+/// Groups the failures of one scenario into findings, and follows each finding through its life cycle. A finding is
+/// never removed.
+package struct FindingLedger {
+  /// The runs of the current version that concern one finding.
+  private struct Evidence {
+    var hits = 0
+    var firstRun = Int.max
+    /// The failing run that is the easiest to understand.
+    var example: TrialRun?
+    var verdict = Verdict.violation
+  }
+
+  /// The number of passes that confirm that a finding which is listed as fixed has not returned.
+  private static let passesOfFixedFinding = 5
+  private static let maxSchedules = 3
+
+  package let scenario: String
+  package let command: String
+  package var findings: [KnownFinding]
+  package private(set) var runs: [TrialRun] = []
+  /// Nil for a hunt.
+  package var crashPlan: CrashPlan?
+  /// The settings of each sweep point of a hunt.
+  package var points: [String] = []
+  private var evidence: [String: Evidence] = [:]
+
+  package init(scenario: String, command: String, findings: [KnownFinding] = []) {
+    self.scenario = scenario
+    self.command = command
+    self.findings = findings
+  }
+
+  package var accepted: Set<String> { Set(findings.filter { $0.status == .accepted }.map(\.id)) }
+
+  /// Applies the user's file, which decides the status of each finding that it lists. Only it can accept a finding.
+  package mutating func apply(_ listed: [KnownFinding]) {
+    for index in findings.indices where findings[index].status == .accepted {
+      findings[index].status = .open
+      findings[index].reason = nil
+    }
+    for entry in listed where entry.scenario == scenario {
+      guard let index = findings.firstIndex(where: { $0.id == entry.id }) else {
+        findings.append(entry)
+        continue
+      }
+      findings[index].status = entry.status
+      findings[index].reason = entry.reason
+      findings[index].isNew = false
+      findings[index].isRegression = false
+      findings[index].nearby = findings[index].nearby ?? entry.nearby
+      findings[index].inSearch = findings[index].inSearch ?? entry.inSearch
+      if evidence[entry.id] != nil { reopen(index) }
+    }
+  }
+
+  /// Forgets the runs, because the program or the scenario has changed.
+  package mutating func beginVersion() {
+    update()
+    runs = []
+    evidence = [:]
+    for index in findings.indices {
+      findings[index].isNew = false
+      findings[index].isRegression = false
+      findings[index].reproduction = nil
+    }
+  }
+
+  /// Adds a run, and returns the findings that it is the first run of this version to show.
+  @discardableResult
+  package mutating func add(_ run: TrialRun) -> [KnownFinding] {
+    runs.append(run)
+    var shown: [KnownFinding] = []
+    for symptom in run.record.symptoms {
+      let id = symptom.id { id in findings.contains { $0.id == id && $0.status != .fixed } }
+      let index = findings.firstIndex { $0.id == id } ?? create(id, from: run, symptom)
+      reopen(index)
+      if evidence[id] == nil { shown.append(findings[index]) }
+      var known = evidence[id] ?? Evidence()
+      known.hits += 1
+      known.firstRun = min(known.firstRun, run.number)
+      known.verdict = min(known.verdict, run.record.verdict)
+      if known.example.map({ Self.rank(run, for: id) < Self.rank($0, for: id) }) ?? true { known.example = run }
+      evidence[id] = known
+    }
+    return shown
+  }
+
+  private mutating func create(_ id: String, from run: TrialRun, _ symptom: Symptom) -> Int {
+    var finding = KnownFinding()
+    finding.id = id
+    finding.scenario = scenario
+    finding.command = command
+    finding.summary = symptom.detail ?? run.sentence
+    finding.isNew = true
+    findings.append(finding)
+    return findings.count - 1
+  }
+
+  private mutating func reopen(_ index: Int) {
+    guard findings[index].status == .fixed else { return }
+    findings[index].status = .open
+    findings[index].isRegression = true
+  }
+
+  /// Orders examples: one in which the finding alone clearly causes the verdict, with few faults and no power loss.
+  private static func rank(_ run: TrialRun, for id: String) -> (Int, Int, Int, Int) {
+    let record = run.record
+    let isClear = record.verdict.isFailure && record.symptoms[0].id == id && record.symptoms[0].alternative == nil
+    let clarity = isClear ? record.symptoms.count : record.verdict.isFailure ? Int.max - 1 : Int.max
+    let faults = record.schedule?.faults.count ?? record.faults.reduce(0) { $0 + $1.injected }
+    return (clarity, faults, record.faults.count { $0.kind == "power" }, run.number)
+  }
+
+  package func example(of id: String) -> TrialRun? { evidence[id]?.example }
+
+  /// Records what the runs so far have shown: failing schedules, failure rates, and fixes.
+  package mutating func update() {
+    for (index, finding) in findings.enumerated() {
+      guard let known = evidence[finding.id] else {
+        if passes(of: finding) >= requiredPasses(of: finding) { findings[index].status = .fixed }
+        continue
+      }
+      if finding.isNew { findings[index].inSearch = .init(runs: max(runs.count, known.hits), failures: known.hits) }
+      if let crashPlan, finding.command == command {
+        findings[index].nearby = .init(runs: runs.count, failures: known.hits)
+        findings[index].options = crashPlan.options
+      }
+      guard let schedule = known.example?.record.schedule, !finding.schedules.contains(schedule) else { continue }
+      findings[index].schedules = finding.schedules.prefix(Self.maxSchedules - 1) + [schedule]
+    }
+  }
+
+  // MARK: Rechecks
+
+  /// Returns the rechecks that a hunt owes, and the IDs of the findings whose faults the scenario no longer allows.
+  package func rechecks(at points: [HuntPoint]) -> (due: [Recheck], excluded: [String]) {
+    precondition(points.map(\.settings) == self.points, "the ledger knows the points of its hunt")
+    var due: [Recheck] = []
+    var excluded: [String] = []
+    for finding in findings where !finding.schedules.isEmpty {
+      let readable = finding.schedules.flatMap { stored in
+        closestPoints(to: stored).compactMap { index -> (point: Int, stored: StoredTrial, isAllowed: Bool)? in
+          // A schedule that cannot be read leaves its finding unconfirmed, which the report says.
+          (try? stored.trial(at: points[index])).map { (index, stored, points[index].allows($0)) }
+        }
+      }
+      let allowed = readable.filter(\.isAllowed).map { ($0.point, $0.stored) }
+      if allowed.isEmpty, !readable.isEmpty { excluded.append(finding.id) }
+      let required = finding.status == .fixed ? Self.passesOfFixedFinding : requiredPasses(of: finding)
+      due.append(Recheck(id: finding.id, schedules: allowed, required: required))
+    }
+    return (due, excluded)
+  }
+
+  /// Returns the sweep points at which a schedule must be rechecked. If its own point no longer exists, these are the
+  /// points that share the most settings with it.
+  private func closestPoints(to schedule: StoredTrial) -> [Int] {
+    if let own = points.firstIndex(of: schedule.settings) { return [own] }
+    let settings = Set(schedule.settings.split(separator: ", "))
+    let shared = points.map { settings.intersection($0.split(separator: ", ")).count }
+    return shared.indices.filter { shared[$0] == shared.max() }
+  }
+
+  private func passes(of finding: KnownFinding) -> Int {
+    guard crashPlan == nil || finding.command != command else { return runs.count { $0.record.isChecked } }
+    var recheck = Recheck(id: finding.id, schedules: finding.schedules.map { (0, $0) }, required: 0)
+    for run in runs { recheck.observe(run.record) }
+    return recheck.passes
+  }
+
+  private func requiredPasses(of finding: KnownFinding) -> Int {
+    guard let crashPlan, finding.command == command else {
+      let points = finding.schedules.map { closestPoints(to: $0).count }.max() ?? 1
+      return finding.requiredPasses * max(1, points)
+    }
+    // Other options may leave out the trials that failed.
+    return crashPlan.options == finding.options ? crashPlan.trials : .max
+  }
+
+  // MARK: Reports
+
+  /// Describes the findings, the most urgent first. Those of another command are left out, unless a run showed them.
+  package var report: [(finding: KnownFinding, entry: HuntReport.Finding)] {
+    let entries = findings.filter { $0.command == command || evidence[$0.id] != nil }.map { ($0, entry(for: $0)) }
+    return HuntReport.Finding.State.allCases.flatMap { state in entries.filter { $0.1.state == state } }
+  }
+
+  private func entry(for finding: KnownFinding) -> HuntReport.Finding {
+    let known = evidence[finding.id]
+    let state: HuntReport.Finding.State =
+      switch finding.status {
+      case .accepted: .accepted
+      case .fixed: .fixed
+      case .open: known == nil ? .unconfirmed : finding.isRegression ? .regressed : finding.isNew ? .new : .open
+      }
+    var entry = HuntReport.Finding(id: finding.id, state: state)
+    if finding.status == .open {
+      entry.verdict =
+        finding.reproduction?.isDeterministic == false ? .nondeterminism : known?.verdict ?? .inconclusive
+    }
+    entry.summary = finding.summary
+    entry.reason = state == .accepted ? finding.reason : nil
+    entry.runs = known?.hits ?? 0
+    entry.firstRun = known?.firstRun
+    entry.nearby = finding.nearby
+    entry.inSearch = finding.inSearch
+    entry.passes = known == nil ? passes(of: finding) : 0
+    entry.requiredPasses = requiredPasses(of: finding)
+    if entry.requiredPasses == .max {
+      entry.passes = 0
+      entry.requiredPasses = finding.nearby?.runs ?? 1
+      entry.note =
+        "Only the options that found it can confirm a fix: \(finding.options.isEmpty ? "none" : finding.options)."
+    }
+    entry.faults = finding.reproduction?.faults ?? []
+    entry.evidence = finding.reproduction?.evidence ?? []
+    entry.log = finding.reproduction?.log ?? []
+    return entry
+  }
+}

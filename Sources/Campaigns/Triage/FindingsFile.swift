@@ -1,0 +1,90 @@
+import FaultlineFuzzer
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineText
+
+/// The file that users commit, which lists findings as open, accepted or fixed. See `docs/how-to/findings.md`.
+package enum FindingsFile {
+  private static let header = """
+    # The findings of Faultline. To keep a finding from failing the job, set `status: accepted` and add a `reason`.
+    # The keys after `summary` let Faultline check whether the finding is fixed.
+
+    """
+  private static let maxSummaryLength = 200
+
+  /// Parses the file.
+  ///
+  /// - Throws: `ScenarioError` with the location of the first mistake.
+  package static func read(_ text: String, path: String) throws(ScenarioError) -> [KnownFinding] {
+    guard let tree = try YAMLTree.read(text: text, file: path) else { return [] }
+    let fields = try FieldReader(tree, name: "", keys: ["findings"])
+    var findings: [KnownFinding] = []
+    for element in try fields.required("findings").list("a list of findings") {
+      var finding = try keys.read(element)
+      guard !findings.contains(where: { $0.id == finding.id && $0.scenario == finding.scenario }) else {
+        throw element.error("'\(finding.id)' is listed twice for '\(finding.scenario)'; expected one entry")
+      }
+      finding.isShrunk = true
+      findings.append(finding)
+    }
+    return findings
+  }
+
+  package static func text(_ findings: [KnownFinding]) -> String {
+    var text = header + (findings.isEmpty ? "findings: []\n" : "findings:\n")
+    for var finding in findings.sorted(by: { ($0.scenario, $0.id) < ($1.scenario, $1.id) }) {
+      finding.summary = String(finding.summary.replacing("\u{A0}", with: " ").prefix(maxSummaryLength))
+      finding.schedules = Array(finding.schedules.prefix(1))
+      for (index, pair) in keys.write(finding).enumerated() {
+        text += "\(index == 0 ? "  - " : "    ")\(pair.key): \(pair.value)\n"
+      }
+    }
+    return text
+  }
+
+  private static let keys = Section("A finding.", KnownFinding()) {
+    Key("id", \.id, .text, "The ID of the finding.").required
+    Key("scenario", \.scenario, .text, "The name of the scenario.").required
+    Key("status", \.status, .word, "`open`, `accepted` or `fixed`.").required
+    Key("reason", \.reason, .text, "Why the finding is accepted.")
+    Key("summary", \.summary, .text, "How the run failed.")
+    Key("found_by", \.command, .word(["hunt": "hunt", "crashes": "crashes"]), "The command that found it.")
+      .written { $0.command != "hunt" }
+    Key("options", \.options, .text, "The options with which `crashes` found it.").written { !$0.options.isEmpty }
+    Key("nearby", \.nearby, rate.format, rate.explanation)
+    Key("in_search", \.inSearch, rate.format, "How often the runs of the search failed.").written {
+      $0.nearby == nil
+    }
+    Key<KnownFinding>(
+      "schedule", schedule.format, schedule.explanation, get: { $0.schedules.first }, set: { $0.schedules = [$1] })
+  } check: { finding, fields throws(ScenarioError) in
+    guard finding.status == .accepted, finding.reason?.allSatisfy(\.isWhitespace) != false else { return }
+    throw try fields.required("status").error("an accepted finding needs a 'reason'")
+  }
+
+  private static let rate = Section("How often nearby schedules fail.", HuntReport.Rate()) {
+    Key("runs", \.runs, .integer(1...1_000_000_000), "The number of runs.").required
+    Key("failures", \.failures, .integer(0...1_000_000_000), "The number of runs that failed.").required
+  } check: { rate, fields throws(ScenarioError) in
+    if rate.failures > rate.runs {
+      throw try fields.required("failures").mismatch(expected: "at most the number of runs")
+    }
+  }
+
+  private static let schedule = Section("A schedule that has failed.", StoredTrial()) {
+    Key("faults", \.faults, .list("faults"), "The faults, each as a string.").written { !$0.faults.isEmpty }
+    Key("at", \.settings, .text, "The settings of the sweep point.").written { !$0.settings.isEmpty }
+    Key("environment", \.setup.environment, .integer(0...UInt64.max), "Selects the disk and network speeds.")
+    Key("seed", \.setup.seed, .integer(0...UInt64.max), "The seed of the run.")
+    Key("workload", \.setup.workloadChanges, .words("workload changes"), "The changes to the workload.")
+      .written { !$0.setup.workloadChanges.isEmpty }
+    Key<StoredTrial>(
+      "clients_stop", .duration, "The time at which the clients stop.", get: { $0.setup.clientsStop },
+      set: { $0.setup.clientsStop = $1 })
+    Key("durable_start", \.setup.isStartDurable, .flag, "Whether the first start is synced.")
+      .written { $0.setup.isStartDurable }
+    Key("allow_exits", \.setup.allowedExits, .list("finding IDs"), "The exits after which the run continues.")
+      .written { !$0.setup.allowedExits.isEmpty }
+  }
+}

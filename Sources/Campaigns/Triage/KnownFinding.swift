@@ -1,0 +1,67 @@
+import FaultlineFuzzer
+import FaultlineText
+import Foundation
+
+/// A finding, with everything that outlasts a version of the program under test.
+package struct KnownFinding: Codable, Sendable {
+  package enum Status: String, Codable, CaseIterable, Sendable { case open, accepted, fixed }
+
+  /// What a failing run of the current version has shown.
+  package struct Reproduction: Codable, Sendable {
+    package var faults: [String] = []
+    package var evidence: [String] = []
+    package var log: [String] = []
+    /// The name of the run's directory below `finding-N/SCENARIO`; nil if the run has no files.
+    package var runName: String?
+    /// Whether a second run of the same schedule failed too.
+    package var isDeterministic = true
+
+    package init() {}
+  }
+
+  /// The limits on the number of passes that confirm a fix.
+  private static let passLimits = 20...300
+
+  package var id = ""
+  package var scenario = ""
+  package var status = Status.open
+  package var reason: String?
+  package var summary = ""
+  /// The command that found it, and that can tell whether it is fixed.
+  package var command = "hunt"
+  /// For `crashes`, the options of the latest test in which it failed. See `CrashPlan.options`.
+  package var options = ""
+  /// The schedules that have failed, the smallest first. Empty for `crashes`, which tries all of its crash points.
+  package var schedules: [StoredTrial] = []
+  /// How often nearby schedules fail; nil if there was no time to measure that.
+  package var nearby: HuntReport.Rate?
+  /// How often the runs of the search failed.
+  package var inSearch: HuntReport.Rate?
+  /// See `FindingReference.seeds`; nil if it was not measured.
+  package var seeds: Int?
+  package var isShrunk = false
+  /// The number in the names of the finding's files.
+  package var number = 0
+  /// Whether the current version is the first that shows the finding, or the first after a fix.
+  package var isNew = false
+  package var isRegression = false
+  package var reproduction: Reproduction?
+
+  package init() {}
+
+  package var fileName: String { "finding-\(number)" }
+
+  /// The number of nearby schedules that must pass to confirm a fix. An unfixed bug would fail one of them with a
+  /// probability of 99 %, even if a change had made it half as likely.
+  package var requiredPasses: Int {
+    guard let rate = nearby ?? inSearch, rate.failures > 0 else { return Self.passLimits.upperBound }
+    let runs = Self.runsToSeeFailure(withProbability: Double(rate.failures) / Double(rate.runs + 2) / 2)
+    return min(max(runs, Self.passLimits.lowerBound), Self.passLimits.upperBound)
+  }
+
+  /// Returns the number of runs of which at least one fails with a probability of 99 %.
+  static func runsToSeeFailure(withProbability probability: Double) -> Int {
+    precondition(probability > 0 && probability < 1, "an estimated probability is never certain")
+    return Int((log(0.01) / log1p(-probability)).rounded(.up))
+  }
+}

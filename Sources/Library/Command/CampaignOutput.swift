@@ -1,0 +1,100 @@
+import ArgumentParser
+import FaultlineCommandCore
+import FaultlineExecutor
+import FaultlineRun
+import FaultlineStrategies
+import FaultlineSystem
+import FaultlineText
+
+extension CampaignArguments {
+  /// The number of shards on Slurm, unless `--shards` is given.
+  private static let defaultShards = 16
+
+  /// Checks the output files, and returns the options of a campaign whose results go to `directory`.
+  func options(in directory: String, reports: [String?] = []) throws -> CampaignOptions {
+    var options = CampaignOptions(directory: directory, workers: WorkerLimits(count: jobs.count))
+    options.deadline = deadline
+    options.failsFast = failFast
+    options.reports = ([output.junit] + reports).compactMap(\.self)
+    Interruption.listen()
+    if let task = try slurmTask?.shard() {
+      options.directory = Slurm.directory(ofShard: task.number, in: directory)
+      options.reports.append(directory)
+      options.shard = task
+      options.workers.count = 1
+      options.writesReports = false
+      return options
+    }
+    for file in options.reports { try OutputFile.prepare(file) }
+    options.shard = try shard?.shard() ?? .whole
+    options.isFresh = start == .fresh
+    options.isQuiet = output.quiet
+    options.writesReports = !noReport
+    if engine == .slurm {
+      options.slurm = Slurm(
+        shards: shards ?? Self.defaultShards, sbatch: sbatch, arguments: Deprecations.currentArguments())
+    }
+    return options
+  }
+
+  /// Prints the report, and ends the command with its verdict.
+  func finish(_ report: HuntReport, in directory: String) throws {
+    if slurmTask == nil { try output.show(report, in: directory) }
+    if report.verdict != .pass { throw ExitStatus(report.verdict) }
+  }
+}
+
+extension ReportArguments {
+  func show(_ report: HuntReport, in directory: String) throws {
+    if let junit { try OutputFile.write(report.junit(in: directory).utf8, to: junit) }
+    guard format == .text else { return try Terminal.write(Array(report.json)) }
+    try Terminal.print(report.text(in: directory, failuresOnly: quiet))
+  }
+}
+
+/// The options of the commands that have findings.
+struct FindingArguments: ParsableArguments {
+  @Option(help: ArgumentHelp("Wall-clock time limit for shrinking each finding.", valueName: "time"))
+  var shrink = VirtualTime(time: .seconds(120))
+
+  @Option(
+    help: ArgumentHelp(
+      "The file that lists findings as open, accepted or fixed. The default is findings.yaml beside the scenario.",
+      valueName: "file"))
+  var findings: String?
+
+  @Flag(help: "Record new and fixed findings in that file.")
+  var updateFindings = false
+
+  func options(_ campaign: CampaignArguments) -> FindingOptions {
+    FindingOptions(
+      shrinkTime: .nanoseconds(shrink.time.count), file: findings,
+      updatesFile: updateFindings && campaign.slurmTask == nil)
+  }
+
+  /// Returns the name of the default output directory: that of the only scenario, or that of the first path.
+  static func name(of files: [ScenarioFile], given paths: [String]) -> String {
+    files.count == 1 && !paths[0].isDirectory
+      ? files[0].scenario.name : absolutePath(paths[0], in: "").pathParts.last ?? "all"
+  }
+}
+
+/// `faultline worker`: a worker process of a campaign.
+struct WorkerCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "worker", abstract: "Perform the jobs of a campaign.", shouldDisplay: false)
+
+  @Argument(help: "The type of the jobs.")
+  var jobs: String
+
+  @Option(help: "Maximum address space in bytes.")
+  var memory: UInt64?
+
+  func run() throws {
+    guard let type = workerJobs.first(where: { $0.name == jobs }) else {
+      throw ValidationError("unknown type of job '\(jobs)'")
+    }
+    FreedMemory.keepForNextRun()
+    try type.serve(memory: memory)
+  }
+}

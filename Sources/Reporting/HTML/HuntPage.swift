@@ -1,0 +1,71 @@
+import FaultlineText
+
+/// The HTML report of `hunt` or `crashes`: the findings, and what the runs have tested.
+package struct HuntPage {
+  private let report: HuntReport
+
+  package init(_ report: HuntReport) { self.report = report }
+
+  package var bytes: [UInt8] {
+    let names = report.scenarios.map(\.name).joined(separator: ", ")
+    return PageFrame.page("\(report.command): \(names)", [report.command, names, "version \(report.version)"]) {
+      html in
+      let kind = report.verdict.isFailure ? "violation" : report.verdict.rawValue
+      PageFrame.verdict(&html, kind, report.headline) { html in
+        for scenario in report.scenarios {
+          html.element("p", "\(scenario.name), \(scenario.counts). \(scenario.tested.effects)")
+          for reason in scenario.inconclusiveReasons { html += "<p><b>Inconclusive:</b> \(reason)</p>\n" }
+        }
+      }
+      for scenario in report.scenarios {
+        let prefix = report.scenarios.count > 1 ? "\(scenario.name): " : ""
+        for finding in scenario.findings { Self.add(finding, prefix, to: &html) }
+        Self.addTested(in: scenario, prefix, to: &html)
+      }
+    }
+  }
+
+  private static func add(_ finding: HuntReport.Finding, _ prefix: String, to html: inout Markup) {
+    let kind = finding.verdict.isFailure ? "violation" : finding.state == .fixed ? "pass" : "inconclusive"
+    html +=
+      "<section class=\"verdict \(kind)\">\n<h2><span class=\"mark\">\(finding.mark)</span> \(prefix)\(finding.id) "
+    html += "<small>\(finding.state.rawValue) · \(finding.status)</small></h2>\n"
+    if !finding.summary.isEmpty {
+      html.element("p", "\(finding.runs == 0 ? "An earlier run" : "A run") \(finding.summary)")
+    }
+    if let reason = finding.reason { html += "<p><b>Accepted:</b> \(reason)</p>\n" }
+    for (title, lines) in [("Faults", finding.faults), ("Evidence", finding.evidence), ("Log", finding.log)]
+    where !lines.isEmpty {
+      html.element("h4", title)
+      html.element("pre", lines.joined(separator: "\n"))
+    }
+    if let command = finding.reproduce {
+      html.element("h4", "Reproduce")
+      html.element("code class=\"command\"", command)
+    }
+    if let report = finding.report { html += "<p><a href=\"\(report)\">Report of the failing run</a></p>\n" }
+    if let nearby = finding.nearby, finding.runs > 0 {
+      html.note(
+        "\(nearby.failures) of \(nearby.runs) nearby schedules failed. A fix must pass \(finding.requiredPasses) of them."
+      )
+    }
+    if let note = finding.note { html.note(note) }
+    html += "</section>\n"
+  }
+
+  private static func addTested(in scenario: HuntReport.Scenario, _ prefix: String, to html: inout Markup) {
+    html.element("section class=\"tested\"") { html in
+      html.element("h2", "\(prefix)What was tested")
+      html.element("p", scenario.tested.effects)
+      for notice in scenario.notices { html.note(notice) }
+      for (headers, rows) in scenario.tested.tables {
+        let numbers = Set(headers.count / 2..<headers.count)
+        html.table(headers: headers, numbers: numbers, rows: rows.map { $0.map(Markup.Cell.text) })
+      }
+      if let command = scenario.inconclusiveExample {
+        html.element("h4", "Reproduce the most frequent inconclusive result")
+        html.element("code class=\"command\"", command)
+      }
+    }
+  }
+}

@@ -1,0 +1,205 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+
+/// The result of `hunt` or `crashes`. `docs/reference/hunt-report.schema.json` describes its JSON form, in which the
+/// property names are in snake case.
+package struct HuntReport: Encodable, Sendable {
+  /// A number of runs, and how many of them failed.
+  package struct Rate: Hashable, Codable, Sendable {
+    package var runs: Int
+    package var failures: Int
+
+    package init(runs: Int = 0, failures: Int = 0) {
+      self.runs = runs
+      self.failures = failures
+    }
+  }
+
+  package struct Finding: Encodable, Sendable {
+    package enum State: String, Encodable, CaseIterable, Sendable {
+      /// First seen in this version of the program.
+      case new
+      /// Was fixed, and has failed again.
+      case regressed
+      case open
+      /// Has not failed in this version, but too few runs have passed to call it fixed.
+      case unconfirmed
+      case accepted, fixed
+    }
+
+    package let id: String
+    package let state: State
+    /// What this finding alone makes of the result.
+    package var verdict = Verdict.pass
+    package var summary = ""
+    /// Why the user has accepted the finding.
+    package var reason: String?
+    /// The number of runs that showed the finding, and the first of them; run 0 has no faults.
+    package var runs = 0
+    package var firstRun: Int?
+    /// How often nearby schedules failed while the finding was open.
+    package var nearby: Rate?
+    /// How often the runs of the search failed in the version that first showed the finding.
+    package var inSearch: Rate?
+    /// The number of rechecks that have passed, and the number that a fix requires.
+    package var passes = 0
+    package var requiredPasses = 0
+    package var faults: [String] = []
+    /// The operations that prove the anomaly, and the lines that the programs wrote before it.
+    package var evidence: [String] = []
+    package var log: [String] = []
+    /// The command that reproduces the failure.
+    package var reproduce: String?
+    /// The HTML report of the failing run, relative to the campaign's directory.
+    package var report: String?
+    package var note: String?
+
+    package init(id: String, state: State) {
+      self.id = id
+      self.state = state
+    }
+
+    /// Says where the finding stands, such as `3 runs, first in run 7`.
+    package var status: String {
+      let before =
+        nearby.map { "\($0.failures) of \($0.runs) failed before" }
+        ?? inSearch.map { "\($0.failures) of \($0.runs) runs of the search failed before" }
+        ?? "the earlier failure rate was not measured"
+      switch firstRun {
+      case 0?: return "without any fault"
+      case let first?: return "\(HumanFormat.count(UInt64(runs), "run")), first in run \(first)"
+      case nil where state == .fixed && passes == 0: return "listed as fixed, and not seen"
+      case nil where state == .fixed && passes < requiredPasses:
+        return "fixed earlier; \(HumanFormat.count(UInt64(passes), "nearby schedule")) passed again"
+      case nil where state == .fixed:
+        return "\(HumanFormat.count(UInt64(passes), "nearby schedule")) passed; \(before)"
+      case nil: return "not seen; \(passes) of the required \(requiredPasses) nearby schedules passed; \(before)"
+      }
+    }
+
+    package var mark: String {
+      switch state {
+      case .new, .regressed, .open: "✗"
+      case .unconfirmed: "?"
+      case .accepted: "○"
+      case .fixed: "✓"
+      }
+    }
+  }
+
+  /// How often faults of one kind were injected into one kind of target, and how often they had an effect.
+  package struct FaultCount: Codable, Sendable {
+    package let kind: String
+    package let target: String
+    package var injected = 0
+    package var effective = 0
+
+    package init(kind: String, target: String) {
+      self.kind = kind
+      self.target = target
+    }
+  }
+
+  /// The number of runs that share a property, such as reaching an assertion.
+  package struct Count: Encodable, Sendable {
+    package let name: String
+    package let runs: Int
+
+    package init(_ name: String, runs: Int) {
+      self.name = name
+      self.runs = runs
+    }
+  }
+
+  /// What the runs of a scenario have tested.
+  package struct Tested: Encodable, Sendable {
+    package var runsWithEffect = 0
+    package var faults: [FaultCount] = []
+    /// Nil if the program has no known leader.
+    package var failovers: Int?
+    package var restarts = 0
+    package var automaticRestarts = 0
+    /// The median and the maximum of each run's longest recovery; nil if none was measured.
+    package var medianRecoveryNs: Int64?
+    package var maxRecoveryNs: Int64?
+    package var assertions: [Count] = []
+    package var rareEvents: [Count] = []
+    /// The inconclusive runs by reason, the most frequent first.
+    package var inconclusive: [Count] = []
+
+    package init() {}
+
+    /// A sentence that summarizes the effects of the faults.
+    package var effects: String {
+      var counts = [
+        HumanFormat.count(UInt64(restarts), "restart"),
+        HumanFormat.count(UInt64(automaticRestarts), "automatic restart"),
+      ]
+      if let failovers { counts.insert(HumanFormat.count(UInt64(failovers), "failover"), at: 0) }
+      let effects =
+        "Faults had an effect in \(HumanFormat.count(UInt64(runsWithEffect), "run")), with \(counts.joined(separator: ", "))."
+      guard let medianRecoveryNs, let maxRecoveryNs else { return effects }
+      return effects
+        + " Recovery took \(HumanFormat.duration(medianRecoveryNs)) (median), and \(HumanFormat.duration(maxRecoveryNs)) at most."
+    }
+  }
+
+  package struct Scenario: Encodable, Sendable {
+    package let name: String
+    package let path: String
+    package var verdict = Verdict.inconclusive
+    /// The number of runs, keyed by verdict.
+    package var runs: [String: Int] = [:]
+    /// The number of trials of `crashes` that have no result; nil for a hunt.
+    package var missingTrials: Int?
+    package var findings: [Finding] = []
+    package var tested = Tested()
+    /// The reasons why a pass cannot be trusted.
+    package var inconclusiveReasons: [String] = []
+    /// Sentences about coverage, and about what was not checked.
+    package var notices: [String] = []
+    /// The command that reproduces a run with the most frequent inconclusive result.
+    package var inconclusiveExample: String?
+
+    package init(name: String, path: String) {
+      self.name = name
+      self.path = path
+    }
+
+    /// Counts the runs, as in `12 runs: 10 passed, 2 failed`.
+    package var counts: String {
+      let verdicts = Dictionary(uniqueKeysWithValues: Verdict.allCases.map { ($0, runs[$0.rawValue] ?? 0) })
+      let total = HumanFormat.count(UInt64(runs.values.reduce(0, +)), "run")
+      return runs.isEmpty ? total : "\(total): \(verdicts.inWords.map(\.words).joined(separator: ", "))"
+    }
+  }
+
+  package let format = 1
+  /// `hunt` or `crashes`.
+  package let command: String
+  package let version: String
+  package let verdict: Verdict
+  package let scenarios: [Scenario]
+  /// Says how to update the findings file; nil if it is up to date.
+  package var reminder: String?
+
+  package init(command: String, version: String, scenarios: [Scenario]) {
+    self.command = command
+    self.version = version
+    self.scenarios = scenarios
+    verdict = .overall(scenarios.map(\.verdict), inconclusiveReasons: [])
+  }
+
+  /// The result in one sentence, such as `The hunt failed. Findings: 1 new, 2 accepted.`
+  package var headline: String {
+    let findings = scenarios.flatMap(\.findings)
+    let counts = Finding.State.allCases.compactMap { state in
+      let count = findings.count { $0.state == state }
+      return count == 0 ? nil : "\(count) \(state.rawValue)"
+    }
+    let subject = command == "hunt" ? "The hunt" : "The crash test"
+    let result = verdict == .pass ? "passed" : verdict == .inconclusive ? "is inconclusive" : "failed"
+    if counts.isEmpty { return verdict == .pass ? "Nothing was found." : "\(subject) \(result)." }
+    return "\(subject) \(result). Findings: \(counts.joined(separator: ", "))."
+  }
+}
