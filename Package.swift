@@ -41,7 +41,8 @@ func name(of path: String) -> String {
 
 /// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
 let unoptimized = [
-  "Reporting/Artifacts", "Reporting/Console", "Campaigns/Executor", "Campaigns/Triage", "Campaigns/Strategies",
+  "Reporting/Artifacts", "Reporting/Console", "Campaigns/Executor", "Campaigns/Runner", "Campaigns/Triage",
+  "Campaigns/Strategies",
   "Library/Hunting", "Library/CommandCore", "Library/Command",
   "Checking/HistoryChecking", "Tools/Transcripts", "Tools/Mutants", "Tools/ReferenceExperiments",
 ]
@@ -208,10 +209,11 @@ let campaigns: [Target] = [
   target("Campaigns/SQL", "CSQLite"),
   target("Campaigns/Store", "SQL Text HTML Statistics"),
   target("Campaigns/Executor", "System"),
-  target("Campaigns/Shrinker", "Run Executor"),
+  target("Campaigns/Runner", "Executor Artifacts Console"),
+  target("Campaigns/Shrinker", "Run Executor Text"),
   target("Campaigns/Fuzzer", "Shrinker Text"),
   target("Campaigns/Triage", "Fuzzer"),
-  target("Campaigns/Strategies", "Triage Store Artifacts Console Policies Processes"),
+  target("Campaigns/Strategies", "Triage Store Runner Policies Processes"),
 ]
 
 let liveClusters: [Target] = [
@@ -236,7 +238,7 @@ let library: [Target] = [
   target("Library/Faultline", "Hosted Artifacts"),
   target("Library/Testing", "Faultline"),
   target("Library/Hunting", "Faultline Triage"),
-  target("Library/CommandCore", "Artifacts Console Executor", [arguments]),
+  target("Library/CommandCore", "Runner", [arguments]),
   target(
     "Library/Command", "CommandCore Faultline Strategies Observability Recordings HistoryChecking",
     [arguments]),

@@ -52,5 +52,13 @@ int main(void) {
   journal = open("journal", O_CREAT | O_RDWR | O_APPEND, 0600);
   sync_directory();
   recover();
+  if (lseek(journal, 0, SEEK_END) > 0) {
+#ifdef SLOW_RESTART
+    sleep(20);
+#endif
+#ifdef HUNG_RESTART
+    pause();
+#endif
+  }
   serve();
 }

@@ -12,10 +12,13 @@ package protocol Strategy {
   mutating func next() throws -> Job?
   /// Takes the result of a job. Returns false to stop the campaign, which cancels the unfinished jobs.
   mutating func observe(_ output: Output, of job: Job) throws -> Bool
+  /// After an interrupt, takes a result that was waiting for that of an earlier job.
+  mutating func salvage(_ output: Output, of job: Job)
 }
 
 extension Strategy {
   package static var observesInOrder: Bool { true }
+  package mutating func salvage(_ output: Output, of job: Job) {}
 }
 
 /// The threads or processes that perform jobs. Each job has a ticket, a number that identifies it.
@@ -27,7 +30,7 @@ package protocol Workers<Job, Output>: AnyObject {
   func fill(from next: () throws -> (ticket: Int, job: Job)?) throws
   /// Waits for a fraction of a second at most, and returns the jobs that have finished.
   func wait() throws -> [(ticket: Int, result: Result<Output, any Error>)]
-  /// Cancels the unfinished jobs, and waits until the workers have ended.
+  /// Cancels the unfinished jobs, and waits until the workers are idle.
   func stop()
 }
 
@@ -71,7 +74,12 @@ package struct Executor {
       guard observed < issued else { return .complete }
       let finished = try workers.wait()
       // An interrupt also reaches the processes of a run, which then seem to fail.
-      guard !isInterrupted() else { return .interrupted }
+      guard !isInterrupted() else {
+        for (ticket, job) in jobs.sorted(by: { $0.key < $1.key }) {
+          if case .success(let output)? = results[ticket] { strategy.salvage(output, of: job) }
+        }
+        return .interrupted
+      }
       for (ticket, result) in finished {
         results[ticket] = result
         while case let due = S.observesInOrder ? observed : ticket, let result = results.removeValue(forKey: due) {
@@ -86,20 +94,24 @@ package struct Executor {
     }
   }
 
-  /// Performs `work` for each job on threads, and passes the results to `observe` in order.
-  ///
-  /// - Parameters:
-  ///   - work: receives a job, and a function that returns false once the job is canceled.
-  ///   - observe: returns false to stop.
+  /// Performs a list of jobs, and passes their results to `observe` in order, until it returns false.
+  @discardableResult
+  package func run<Job: Sendable, Output: Sendable>(
+    _ jobs: some Sequence<Job>, on workers: some Workers<Job, Output>, observe: (Output, Job) throws -> Bool
+  ) throws -> Stop {
+    try withoutActuallyEscaping(observe) { observe in
+      var strategy = ListedJobs(jobs: jobs.makeIterator(), observer: observe)
+      return try run(&strategy, on: workers)
+    }
+  }
+
+  /// Does the same on threads. `work` receives a job, and a function that returns false once the job is canceled.
   @discardableResult
   package func run<Job: Sendable, Output: Sendable>(
     _ jobs: some Sequence<Job>, threads: Int, _ work: @escaping WorkerThreads<Job, Output>.Work,
     observe: (Output, Job) throws -> Bool
   ) throws -> Stop {
-    try withoutActuallyEscaping(observe) { observe in
-      var strategy = ListedJobs(jobs: jobs.makeIterator(), observer: observe)
-      return try run(&strategy, on: WorkerThreads(count: threads, work))
-    }
+    try run(jobs, on: WorkerThreads(count: threads, work), observe: observe)
   }
 }
 

@@ -1,5 +1,5 @@
 /// One of several equal parts of a campaign. For example, `3/16` is the third of 16 shards.
-package struct Shard: Hashable, Sendable {
+package struct Shard: Hashable, Codable, Sendable {
   package static let whole = Shard(number: 1, count: 1)!
   package static let limit = 100_000
 

@@ -1,3 +1,4 @@
+import FaultlineSystem
 import Foundation
 
 /// A job that a worker process can perform, so that a crash of the simulator costs only this job.
@@ -9,7 +10,8 @@ package protocol WorkerJob: Codable, Sendable {
   /// The number of this job's subject.
   var subject: Int { get }
   static func readSubject(_ text: String) throws -> Subject
-  func perform(on subject: Subject) throws -> Output
+  /// Performs the job. It may throw any error once `shouldContinue` has returned false.
+  func perform(on subject: Subject, while shouldContinue: @escaping () -> Bool) throws -> Output
   /// Returns the result of the job if its worker was lost.
   func output(after loss: WorkerLoss) -> Output
 }
@@ -22,7 +24,14 @@ package enum WorkerLoss: Sendable {
   case hung(after: Duration)
 }
 
-/// One line of a worker's input.
+/// A line of a worker's input that cancels all earlier jobs.
+enum Cancellation: String {
+  case cancel
+  /// The user has pressed Ctrl-C.
+  case interrupt
+}
+
+/// Any other line of a worker's input.
 struct WorkerRequest<Job: WorkerJob>: Codable {
   /// The subjects that the worker has not received yet.
   var subjects: [Int: String] = [:]
@@ -43,14 +52,57 @@ extension WorkerJob {
     exitWhenParentExits()
     if let memory { limitAddressSpace(to: memory) }
     var subjects: [Int: Subject] = [:]
-    while let line = readLine() {
-      let request = try JSONDecoder().decode(WorkerRequest<Self>.self, from: Data(line.utf8))
+    let input = WorkerInput()
+    while let line = input.nextRequest() {
+      let request = try JSONDecoder().decode(WorkerRequest<Self>.self, from: line)
       for (number, text) in request.subjects { subjects[number] = try readSubject(text) }
       for job in request.jobs {
         guard let subject = subjects[job.subject] else { preconditionFailure("a subject is sent before its jobs") }
-        try FileHandle.standardOutput.write(contentsOf: jsonLine(try job.perform(on: subject)))
+        var output: Output?
+        do {
+          if !input.isCanceled() { output = try job.perform(on: subject) { !input.isCanceled() } }
+        } catch  where input.isCanceled() {}
+        try FileHandle.standardOutput.write(contentsOf: jsonLine(output))
       }
     }
+  }
+}
+
+/// The standard input of a worker process.
+private final class WorkerInput {
+  private var partialLine = Data()
+  private var requests: [Data] = []
+  /// Whether the last line cancels the jobs. The parent sends no further request until all of them have a response.
+  private var hasCancellation = false
+
+  /// Waits for the next request. Returns nil at the end of the input.
+  func nextRequest() -> Data? {
+    while requests.isEmpty {
+      guard read() else { return nil }
+    }
+    return requests.removeFirst()
+  }
+
+  func isCanceled() -> Bool {
+    var watched = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+    if poll(&watched, 1, 0) > 0 { _ = read() }
+    return hasCancellation
+  }
+
+  /// Waits for more input. Returns false at its end.
+  private func read() -> Bool {
+    let chunk = FileHandle.standardInput.availableData
+    partialLine += chunk
+    guard chunk.contains(UInt8(ascii: "\n")) else { return !chunk.isEmpty }
+    var lines = partialLine.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    partialLine = Data(lines.removeLast())
+    for line in lines {
+      let cancellation = Cancellation(rawValue: String(decoding: line, as: UTF8.self))
+      hasCancellation = cancellation != nil
+      if cancellation == nil { requests.append(line) }
+      if cancellation == .interrupt { Interruption.requestedAt.store(1, ordering: .relaxed) }
+    }
+    return true
   }
 }
 

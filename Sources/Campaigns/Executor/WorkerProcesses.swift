@@ -10,6 +10,10 @@ package struct WorkerLimits: Sendable {
   package var memory: UInt64?
   /// Whether a job is tried a second time if its worker terminates. Only a crash that the job causes repeats.
   package var retriesCrashes = false
+  /// The maximum number of jobs that a worker receives in advance.
+  package var maxQueuedJobs = 1_000
+  /// Whether the standard error of the workers is passed on.
+  package var showsErrors = false
 
   package init(count: Int, timeout: Duration = .seconds(3_600), memory: UInt64? = nil) {
     self.count = count
@@ -41,14 +45,15 @@ package final class WorkerProcesses<Job: WorkerJob>: Workers {
 
     init(_ process: ChildProcess) { self.process = process }
 
-    var queueLimit: Int {
-      secondsPerJob.map { min(max(Int(queuedSeconds / max($0, 1e-6)), 1), maxQueuedJobs) } ?? 1
+    func queueLimit(_ limits: WorkerLimits) -> Int {
+      secondsPerJob.map { min(max(Int(queuedSeconds / max($0, 1e-6)), 1), limits.maxQueuedJobs) } ?? 1
     }
   }
 
   /// The target amount of queued work per worker. It keeps the worker busy while results are stored.
   private static var queuedSeconds: Double { 0.25 }
-  private static var maxQueuedJobs: Int { 1_000 }
+  /// How long a canceled job may take to remove its unfinished files.
+  private static var cancellationSeconds: Double { 1 }
   private static var maxIdleExits: Int { 10 }
 
   private let limits: WorkerLimits
@@ -60,20 +65,35 @@ package final class WorkerProcesses<Job: WorkerJob>: Workers {
   private var idleExits = 0
 
   /// Creates a pool whose workers are started on demand. `subject` returns the text of the subject with a number.
-  package init(_ limits: WorkerLimits, subject: @escaping (Int) -> String) {
+  package init(_ limits: WorkerLimits, subject: @escaping (Int) -> String = { _ in "" }) {
     self.limits = limits
     self.subject = subject
     // Otherwise, writing to a terminated worker would kill this process.
     signal(SIGPIPE, SIG_IGN)
   }
 
+  deinit {
+    for worker in workers { worker.process.signal(SIGKILL) }
+    for worker in workers { worker.process.end() }
+  }
+
+  /// Performs one job. Returns nil after Ctrl-C.
+  package func perform(_ job: Job) throws -> Job.Output? {
+    var result: Job.Output?
+    try Executor().run([job], on: self) { output, _ in
+      result = output
+      return true
+    }
+    return result
+  }
+
   // MARK: Requests
 
   package func fill(from next: () throws -> (ticket: Int, job: Job)?) throws {
     // Refilling only half-empty queues makes requests larger and fewer.
-    var hungry = workers.filter { $0.queue.count <= $0.queueLimit / 2 }
+    var hungry = workers.filter { $0.queue.count <= $0.queueLimit(limits) / 2 }
     while true {
-      hungry.removeAll { $0.queue.count >= $0.queueLimit }
+      hungry.removeAll { $0.queue.count >= $0.queueLimit(limits) }
       var worker = hungry.min { $0.queue.count < $1.queue.count }
       let canStart = workers.count < limits.count
       guard worker != nil || canStart, let entry = try returned.popLast() ?? next() else { break }
@@ -97,8 +117,11 @@ package final class WorkerProcesses<Job: WorkerJob>: Workers {
   private func start() throws -> Worker {
     let command = ["/proc/self/exe", "worker", Job.name] + (limits.memory.map { ["--memory", "\($0)"] } ?? [])
     do {
-      // A backtrace takes seconds, and the same job reproduces the crash at any time.
-      let worker = Worker(try ChildProcess(command, errors: .kept, environment: ["SWIFT_BACKTRACE": "enable=no"]))
+      // A backtrace takes seconds, and the same job reproduces the crash at any time. Each worker gets its own hash
+      // seeds, which exposes results that depend on the order of a hash table.
+      let environment = ["SWIFT_BACKTRACE": "enable=no", "SWIFT_DETERMINISTIC_HASHING": nil]
+      let worker = Worker(
+        try ChildProcess(command, errors: limits.showsErrors ? .copied : .kept, environment: environment))
       workers.append(worker)
       return worker
     } catch {
@@ -149,9 +172,22 @@ package final class WorkerProcesses<Job: WorkerJob>: Workers {
   // MARK: Termination
 
   package func stop() {
-    for worker in workers { worker.process.signal(SIGKILL) }
-    for worker in workers { worker.process.end() }
-    workers = []
+    let cancellation: Cancellation = Interruption.isRequested ? .interrupt : .cancel
+    for worker in workers where !worker.queue.isEmpty { worker.process.send(Array("\(cancellation)\n".utf8)) }
+    let deadline = ContinuousClock.now + .seconds(Self.cancellationSeconds)
+    while ContinuousClock.now < deadline {
+      var watched = workers.filter { !$0.queue.isEmpty && !$0.process.outputEnded }.flatMap(\.process.watched)
+      guard !watched.isEmpty else { break }
+      _ = poll(&watched, nfds_t(watched.count), 50)
+      for worker in workers {
+        worker.process.flushInput()
+        worker.queue = worker.queue.dropFirst(worker.process.readLines().count)
+      }
+    }
+    for worker in workers where !worker.queue.isEmpty { worker.process.end() }
+    workers.removeAll { !$0.queue.isEmpty }
+    returned = []
+    retried = []
   }
 
   private func reassignJobs(of worker: Worker, after loss: WorkerLoss) throws -> [Finished] {

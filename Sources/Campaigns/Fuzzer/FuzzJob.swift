@@ -48,6 +48,8 @@ package struct FuzzJob: Codable, Sendable {
     return job
   }
 
+  package var isBaseline: Bool { if case .baseline = recipe { true } else { false } }
+
   /// Returns a job whose schedule is close to `trial`. Each `index` gives another schedule.
   package static func nearby(_ trial: StoredTrial, index: Int, budget: UInt64) -> FuzzJob {
     var job = FuzzJob(number: 0, point: 0, .nearby(trial), seed: UInt64(index))

@@ -46,7 +46,7 @@ package struct Fuzzer {
   /// - Parameter isGuided: whether earlier runs guide the search. Otherwise each run depends only on its number.
   package init(
     _ points: [HuntPoint], seed: UInt64, isGuided: Bool, shard: Shard = .whole,
-    baseline: inout (result: RunResult, record: TrialRecord)
+    budget: UInt64, baseline: inout TrialRecord
   ) {
     self.isGuided = isGuided
     self.shard = shard
@@ -54,13 +54,17 @@ package struct Fuzzer {
     odds = points[0].plan.odds
     corpora = points.map { _ in Corpus() }
     nextNumber = shard.number
-    let result = baseline.result
+    self.budget = budget
+    reduce(&baseline)
+    learn(baseline)
+  }
+
+  /// Returns the number of events after which the runs of a hunt are aborted.
+  package static func budget(after baseline: RunResult) -> UInt64 {
     // Real programs may use the settle limit twice: once to settle and once for the final reads.
     let settling =
-      result.recovery == nil ? 0 : 2 * result.scenario.settle.limit.count / max(1, result.end.nanoseconds)
-    budget = max(result.events * UInt64(30 + min(settling, 10_000)), 1_000_000)
-    reduce(&baseline.record)
-    learn(baseline.record)
+      baseline.recovery == nil ? 0 : 2 * baseline.scenario.settle.limit.count / max(1, baseline.end.nanoseconds)
+    return max(baseline.events * UInt64(30 + min(settling, 10_000)), 1_000_000)
   }
 
   /// Continues after the stored runs of the same version, which may include those of other shards.

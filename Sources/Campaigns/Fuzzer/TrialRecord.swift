@@ -37,7 +37,7 @@ package struct TrialRecord: Codable, Sendable {
   package init(_ result: RunResult, symptoms: [Symptom]) {
     verdict = result.verdict
     self.symptoms = symptoms
-    for exit in result.allowedExits where !self.symptoms.contains(exit) { self.symptoms.append(exit) }
+    for exit in result.allowedExits where !shows(exit.id) { self.symptoms.append(exit) }
     endedEarly = result.stop != .reached || result.recovery?.isComplete == false
     mayHideFailure = result.mayHideFailure
     let changes = result.figures.first { $0.measure.name == "leader_changes" }?.values.first

@@ -10,8 +10,7 @@ extension Shrinker {
   /// The new scenario may behave differently if a fault had to wait for its target, such as a leader, because the
   /// fault then started in the middle of an event. In that case, this step is retried when fewer faults remain.
   mutating func resolveFaults() {
-    guard !hasResolvedFaults else { return }
-    let resolved = best.withResolvedFaults
+    guard !hasResolvedFaults, let resolved = details?.withResolvedFaults else { return }
     hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
   }
 

@@ -44,14 +44,15 @@ extension Shrinker {
   /// Returns how many of the sampled seeds reproduce the failure; nil if there was no time to try all of them.
   private mutating func reproductions() -> Int? {
     guard shouldContinue else { return nil }
-    let failing = failingSeeds(of: best.scenario, among: (1...Self.sampledSeeds).map { best.seed &+ UInt64($0) })
+    let failing = failingSeeds(
+      of: best.scenario, among: (1...Self.sampledSeeds).map { best.scenario.seed &+ UInt64($0) })
     return shouldContinue ? failing.count : nil
   }
 
   /// Removes the faults that begin after the failure, in one step.
   private mutating func removeLateFaults() {
-    guard let failure = best.failedAt else { return }
-    let early = zip(best.scenario.faults, best.recording.faults).filter { _, record in
+    guard let run = details, let failure = run.failedAt else { return }
+    let early = zip(best.scenario.faults, run.recording.faults).filter { _, record in
       record.occurrences.contains { $0.from <= failure }
     }
     _ = acceptFirst([best.scenario.with(faults: early.map(\.0))], "faults")
@@ -65,9 +66,8 @@ extension Shrinker {
         let named = indices.flatMap { best.scenario.faults[$0].actions[0].sides }.filter { $0.count == 1 }.joined()
         let candidates = Set(named).sorted().map { best.scenario.replacing($0, by: role, inFaults: indices) }
         let before = best
-        let targets = { (result: RunResult) in result.recording.faults.map { $0.occurrences.map(\.hosts) } }
         // If the role selects other nodes, the run fails with any node, and the role would mislead.
-        if acceptFirst(candidates, "roles") != nil, targets(best) != targets(before) { best = before }
+        if acceptFirst(candidates, "roles") != nil, best.outline.targets != before.outline.targets { best = before }
       }
     }
   }

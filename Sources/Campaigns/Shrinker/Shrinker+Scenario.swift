@@ -12,10 +12,11 @@ extension Shrinker {
 
   /// Removes all expectations from the scenario except the one that failed.
   mutating func keepFailedExpectation() {
-    let broken = best.findings.firstIndex { $0.outcome == .violated }
+    guard let run = details else { return }
+    let broken = run.findings.firstIndex { $0.outcome == .violated }
     var scenario = best.scenario
     // A default check has no expectation of its own.
-    if best.violations.isEmpty, let broken, broken < scenario.expectations.count {
+    if run.violations.isEmpty, let broken, broken < scenario.expectations.count {
       scenario.expectations = [scenario.expectations[broken]]
     } else {
       scenario.expectations = [.safety]
@@ -31,9 +32,9 @@ extension Shrinker {
 
   /// Ends the run right after the failure.
   mutating func truncateAfterFailure() {
-    guard !isMeasured else { return }
+    guard !isMeasured, let run = details else { return }
     let duration = best.scenario.duration
-    let seen = best.failedAt.map { max(.zero, $0 - best.recording.readyAt) }
+    let seen = run.failedAt.map { max(.zero, $0 - run.recording.readyAt) }
     // Try fractions of the duration if the failure time is unknown, or lies in the verify phase, which moves with
     // the end of the run.
     let isInVerification = usesRealProcesses && seen ?? .zero >= duration
@@ -55,7 +56,7 @@ extension Shrinker {
     // A measured expectation depends on all operations.
     guard best.scenario.workload != nil, !isMeasured else { return }
     keepProof()
-    let made = best.plannedInvocations.map(\.operation).sorted()
+    let made = details?.plannedInvocations.map(\.operation).sorted() ?? []
     guard !made.isEmpty else { return }
     let before = best
     if best.scenario.workload?.only != made {
@@ -72,10 +73,12 @@ extension Shrinker {
   /// Tries to reduce the workload to the operations in the anomaly proof. If the failure disappears, adds back the
   /// final reads and then nearby operations. Bisection would need hundreds of runs for the same result.
   private mutating func keepProof() {
-    guard let proof = best.proof, let end = proof.end, let start = proof.operations.map(\.call).min() else {
+    guard let run = details, let proof = run.proof, let end = proof.end,
+      let start = proof.operations.map(\.call).min()
+    else {
       return
     }
-    let invocations = best.plannedInvocations
+    let invocations = run.plannedInvocations
     let own = Set(proof.operations.map(\.number)).intersection(invocations.map(\.operation))
     let final = own.union(invocations.map(\.operation).filter { $0 >= RequestID.firstFinal })
     let wider = [0, 1, 4].map { (factor: Int64) in
@@ -92,7 +95,7 @@ extension Shrinker {
   /// are tried.
   mutating func pinRandomizedSettings() {
     let seed = best.scenario.seed
-    let drifts = best.recording.clockDrifts
+    guard let drifts = details?.recording.clockDrifts else { return }
     tryEach(
       [
         { scenario in

@@ -5,7 +5,7 @@ import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 
-/// Minimizes a failing scenario while preserving its `FailureFingerprint`: fewer faults, operations and nodes,
+/// Minimizes a failing scenario while preserving its `Symptom`: fewer faults, operations and nodes,
 /// simpler parameters, a shorter run. Based on "Simplifying and Isolating Failure-Inducing Input", Zeller and
 /// Hildebrandt, 2002.
 ///
@@ -13,18 +13,20 @@ import FaultlineScenarios
 /// affects only the duration, and not the result.
 package struct Shrinker {
   /// The size of a scenario, for comparison before and after shrinking.
-  package struct Size: Hashable, Sendable {
+  package struct Size: Hashable, Codable, Sendable {
     package let faults: Int
     package let operations: Int
     package let nodes: Int
-    package let duration: Nanoseconds
+    private let durationNS: Int64
+
+    package var duration: Nanoseconds { Nanoseconds(durationNS) }
 
     init(_ result: RunResult) {
       // A repeating fault counts once for each occurrence.
       faults = result.recording.faults.reduce(0) { $0 + ($1.timed ? 1 : $1.occurrences.count) }
       operations = result.plannedInvocations.count
       nodes = result.scenario.cluster.nodes.count
-      duration = result.scenario.duration
+      durationNS = result.scenario.duration.count
     }
   }
 
@@ -40,6 +42,8 @@ package struct Shrinker {
   package struct Control {
     /// The number of parallel runs.
     package var jobs: Int
+    /// Whether candidates run in worker processes. Only Faultline's own executables can start them.
+    package var usesProcesses = false
     /// Returns false to end the search with the best result so far.
     package var hasTime: () -> Bool
     /// Returns true to cancel even the last runs, which `hasTime` does not limit.
@@ -54,25 +58,21 @@ package struct Shrinker {
     }
   }
 
-  /// Whether a run shows the failure that must be preserved.
-  package let isSameFailure: @Sendable (RunResult) -> Bool
   package let before: Size
   /// The smallest run so far that reproduces the target failure. The run's seed is stored in its scenario.
-  package internal(set) var best: RunResult
+  var best: FailingRun
   package private(set) var runs = 1
   /// Whether the result is 1-minimal: no single fault, operation or pinned choice can be removed.
   package internal(set) var isMinimal = false
 
-  /// The maximum number of events to simulate for each candidate scenario.
-  private let budget: UInt64
+  private var test: CandidateTest
+  private let workers: WorkerProcesses<CandidateJob>?
   let control: Control
   /// Whether the failure no longer depends on the seed.
   package private(set) var isPinned = false
-  /// Additional seeds with which a candidate scenario must also reproduce the failure.
-  private var witnesses: [UInt64] = []
   private var triesOtherSeeds = true
   var hasResolvedFaults = false
-  /// The fingerprints of candidates that did not reproduce the failure.
+  /// The hashes of candidates that did not reproduce the failure.
   private var refuted: Set<String> = []
 
   /// Creates a shrinker, and runs the scenario once to identify the failure to preserve.
@@ -85,31 +85,45 @@ package struct Shrinker {
     scenario.sweep = nil
     scenario.finding = nil
     guard let result = try? Run(scenario, telemetry: .off).perform(progress: { _ in !control.isInterrupted() }),
-      let fingerprint = result.fingerprint
+      let position = result.symptoms.firstIndex(where: { symptom.map($0.matches) ?? true })
     else { return nil }
+    var target = result.symptoms[position]
     if let symptom {
-      guard let position = result.symptoms.firstIndex(where: { $0.matches(symptom) }) else { return nil }
-      // The fingerprint of a history depends on which operation happens to reveal the anomaly.
-      let ignoresFingerprint = result.explanation != nil
-      isSameFailure = { other in
-        (ignoresFingerprint || other.fingerprint == fingerprint)
-          && other.symptoms.prefix(position + 1).contains { $0.matches(symptom) }
-      }
-    } else {
-      isSameFailure = { $0.fingerprint == fingerprint }
+      target.id = symptom
+      target.alternative = nil
     }
-    before = Size(result)
-    best = result
-    budget = max(result.events * 3, 100_000)
+    test = CandidateTest(symptom: target, position: position, budget: max(result.events * 3, 100_000))
+    best = FailingRun(result)
+    before = best.outline.size
     self.control = control
+    var limits = WorkerLimits(count: control.jobs)
+    limits.retriesCrashes = true
+    // The first candidate that fails makes the later ones useless.
+    limits.maxQueuedJobs = 2
+    workers = control.usesProcesses ? WorkerProcesses(limits) : nil
   }
+
+  /// Whether a run shows the failure that must be preserved.
+  package func isSameFailure(_ result: RunResult) -> Bool { test.isSameFailure(result) }
+
+  /// The smallest failing run. It is repeated here if a worker process made it; nil if that is interrupted.
+  package var result: RunResult? {
+    guard best.result == nil, !control.isInterrupted() else { return best.result }
+    best.result = try? Run(best.scenario, telemetry: .off).perform(progress: { _ in !control.isInterrupted() })
+    return best.result
+  }
+
+  /// The same for a stage that needs the details of the run; nil if the time is up.
+  var details: RunResult? { shouldContinue ? result : nil }
 
   var usesRealProcesses: Bool { best.scenario.cluster.program.kind.usesRealProcesses }
 
   var shouldContinue: Bool { !control.isInterrupted() && control.hasTime() }
 
   package var scenario: Scenario { best.scenario }
-  package var size: Size { Size(best) }
+  package var size: Size { best.outline.size }
+  /// Describes the failure of the smallest run.
+  package var sentence: String { best.outline.sentence }
 
   /// Shrinks the scenario until it is minimal or `shouldContinue` returns false. Required final reads are never
   /// removed, because without them the shrunk scenario would be inconclusive rather than pass once the bug is
@@ -174,14 +188,15 @@ package struct Shrinker {
   /// are election timeouts, which writes survive crashes, and operation arrival times. If pinning these is not
   /// enough, message and sync outcomes are pinned too. Choices that the failure does not need stay random.
   package mutating func pin() {
+    guard let run = details else { return }
     let unpinned = best
-    let basic = unpinned.withFixedChoices
-    let plain = unpinned.withFixedEnvironment(isPlain: true)
-    let full = unpinned.withFixedEnvironment(isPlain: false)
+    let basic = run.withFixedChoices
+    let plain = run.withFixedEnvironment(isPlain: true)
+    let full = run.withFixedEnvironment(isPlain: false)
     let candidates = [basic, basic.withoutRetryJitter, plain.withoutRetryJitter, full.withoutRetryJitter].flatMap {
-      [$0, $0.renumbered(unpinned)]
+      [$0, $0.renumbered(run)]
     }
-    witnesses = (1...4).map { unpinned.scenario.seed &+ $0 }
+    test.witnesses = (1...4).map { unpinned.scenario.seed &+ $0 }
     refuted = []
     while shouldContinue {
       if acceptFirst([unpinned.scenario], "other seeds") == nil, acceptFirst(candidates, "fixed choices") == nil {
@@ -194,12 +209,12 @@ package struct Shrinker {
         isPinned = shouldContinue
         break
       }
-      witnesses.append(other)
+      test.witnesses.append(other)
       best = unpinned
     }
     if !isPinned {
       best = unpinned
-      witnesses = []
+      test.witnesses = []
     }
   }
 
@@ -224,45 +239,47 @@ package struct Shrinker {
 
   /// Returns the seeds with which a scenario reproduces the failure, as far as there is time to try them.
   mutating func failingSeeds(of scenario: Scenario, among seeds: [UInt64]) -> [UInt64] {
-    let own = exchange(&witnesses, with: [])
-    defer { witnesses = own }
+    let own = exchange(&test.witnesses, with: [])
+    defer { test.witnesses = own }
     let candidates = seeds.map { seed in scenario.changed { $0.seed = seed } }
     return attempt(candidates, hasTimeLimit: true, untilOne: false).map { seeds[$0.index] }
   }
 
   /// Runs candidates in order, and returns those that are valid and reproduce the failure.
   private mutating func attempt(_ candidates: [Scenario], hasTimeLimit: Bool, untilOne: Bool) -> [(
-    index: Int, result: RunResult
+    index: Int, result: FailingRun
   )] {
-    let isCurrent = { [best, witnesses] (candidate: Scenario) in
-      untilOne && witnesses.isEmpty && candidate == best.scenario
-    }
-    let fresh = candidates.enumerated().lazy.filter { !isCurrent($0.element) }.map { ($0.offset, $0.element) }
-    let work: WorkerThreads<(Int, Scenario), (key: String?, result: RunResult?)>.Work = {
-      [isSameFailure, budget, witnesses, refuted, validate = control.validate] job, shouldContinue in
-      guard let scenario = validate(job.1) else { return (nil, nil) }
-      let key = scenario.fingerprint(seed: scenario.seed)
-      guard !refuted.contains(key) else { return (nil, nil) }
-      func failure(_ seed: UInt64) throws -> RunResult? {
-        let result = try Run(scenario, seed: seed, telemetry: .off, budget: budget).perform(progress: { _ in
-          shouldContinue()
-        })
-        return isSameFailure(result) ? result : nil
-      }
-      let result = try failure(scenario.seed)
-      return (key, try result != nil && witnesses.allSatisfy { try failure($0) != nil } ? result : nil)
-    }
-    var found: [(index: Int, result: RunResult)] = []
+    let current = untilOne && test.witnesses.isEmpty ? best.scenario : nil
+    let fresh = candidates.indices.lazy.filter { candidates[$0] != current }
     let executor = Executor(isInterrupted: control.isInterrupted, tick: hasTimeLimit ? control.hasTime : { true })
-    // A job throws only if it is canceled, and then its result is not observed.
-    _ = try? executor.run(fresh, threads: control.jobs, work) { output, job in
+    let test = test
+    let refuted = refuted
+    let validate = control.validate
+    var found: [(index: Int, result: FailingRun)] = []
+    func observe(_ run: FailingRun?, index: Int, key: String?) -> Bool {
       runs += 1
-      guard let result = output.result else {
-        if let key = output.key { refuted.insert(key) }
-        return true
+      if let run { found.append((index, run)) } else if let key { self.refuted.insert(key) }
+      return run == nil || !untilOne
+    }
+    // A job throws only if it is canceled, and then its result is not observed.
+    if let workers {
+      let jobs = fresh.map { index in
+        let text = ScenarioWriter.yaml(candidates[index])
+        let key = Scenario.fingerprint(text: Array(text.utf8), seed: candidates[index].seed)
+        return CandidateJob(index: index, key: key, scenario: refuted.contains(key) ? "" : text, test: test)
       }
-      found.append((job.0, result))
-      return !untilOne
+      _ = try? executor.run(jobs, on: workers) { outline, job in
+        let run = outline.flatMap { outline in validate(candidates[job.index]).map { FailingRun($0, outline) } }
+        return observe(run, index: job.index, key: job.key)
+      }
+      return found
+    }
+    _ = try? executor.run(fresh, threads: control.jobs) { index, shouldContinue -> (key: String?, RunResult?) in
+      guard let scenario = validate(candidates[index]) else { return (nil, nil) }
+      let key = scenario.fingerprint(seed: scenario.seed)
+      return (key, refuted.contains(key) ? nil : try test.perform(on: scenario, while: shouldContinue))
+    } observe: { output, index in
+      observe(output.1.map(FailingRun.init), index: index, key: output.key)
     }
     return found
   }
@@ -271,8 +288,8 @@ package struct Shrinker {
   /// Removing an item changes later random choices, so the candidate may still fail with another seed. The shorter
   /// the run, the more seeds are tried.
   private var otherSeeds: UInt64 {
-    guard triesOtherSeeds, !usesRealProcesses, witnesses.isEmpty else { return 0 }
-    return min(32, max(2, budget / max(1, best.events) * 2))
+    guard triesOtherSeeds, !usesRealProcesses, test.witnesses.isEmpty else { return 0 }
+    return min(32, max(2, test.budget / max(1, best.outline.events) * 2))
   }
 
   /// The number of candidate scenarios in a batch. The whole batch is tried with the original seed before any
@@ -311,7 +328,7 @@ package struct Shrinker {
           // The chunks before this one were already tried without success.
           start += taken * chunk
           removed = true
-        } else if items.count <= 8 * chunk || UInt64(items.count) * best.events <= Self.maxCheapRoundEvents,
+        } else if items.count <= 8 * chunk || UInt64(items.count) * best.outline.events <= Self.maxCheapRoundEvents,
           let taken = rests.firstIndex(where: {
             acceptFirst(reseeded(scenario(best.scenario, $0), otherSeeds), stage) != nil
           })

@@ -83,16 +83,16 @@ struct PointRuns {
     }
   }
 
-  func faults() throws -> [SweepSummary.Fault] {
+  func faults() throws -> [SeedTally.Fault] {
     let columns = "name, sum(bit), count(*), max(timed)"
     return try select(columns, joining: "faults", "GROUP BY place, name ORDER BY place, name") {
-      SweepSummary.Fault(name: $0[0], timed: $0[3], bit: $0[1], runs: $0[2])
+      SeedTally.Fault(name: $0[0], timed: $0[3], bit: $0[1], runs: $0[2])
     }
   }
 
-  func marks(runs: Int) throws -> [SweepSummary.Mark] {
+  func marks(runs: Int) throws -> [SeedTally.Mark] {
     return try select("name, sum(count > 0), sum(count)", joining: "marks", "GROUP BY name ORDER BY name") {
-      SweepSummary.Mark(name: $0[0], seen: $0[1], runs: runs, times: $0[2])
+      SeedTally.Mark(name: $0[0], seen: $0[1], runs: runs, times: $0[2])
     }
   }
 }

@@ -117,7 +117,7 @@ package struct ResultSet: Sendable {
     }
     let damage = try read { database -> String? in
       let checkResult = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
-      guard checkResult == "ok" else { return "\(checkResult); expected intact sweep results" }
+      guard checkResult == "ok" else { return "\(checkResult); expected intact results" }
       return try ResultSchema.damage(in: database)
     }
     if let damage { throw .bad(path: path, "is damaged: \(damage)") }
@@ -147,7 +147,7 @@ package struct ResultSet: Sendable {
   static func failure(_ path: String, _ error: any Error) -> ResultError {
     if let error = error as? ResultError { return error }
     guard let error = error as? DatabaseError else { return .bad(path: path, "is damaged: \(error)") }
-    if error.isCorruption { return .bad(path: path, "is damaged: \(error); expected intact sweep results") }
+    if error.isCorruption { return .bad(path: path, "is damaged: \(error); expected intact results") }
     return .inputOutput(
       path: path, error.isBusy ? "is in use by another process" : "cannot be read or written: \(error)")
   }

@@ -4,8 +4,8 @@ import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlineLanguage
 import FaultlinePrimitives
-import FaultlineProcesses
 import FaultlineRun
+import FaultlineRunner
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
@@ -14,9 +14,6 @@ import FaultlineTriage
 
 /// A campaign that crashes real programs at each point at which their disk changes.
 package struct Crashes {
-  /// The default number of random disk states per crash point, and the number of crash points above which it is 1.
-  private static let defaultStates = 4
-  private static let manyCrashPoints = 1_000
   private static let defaultDowntime = Nanoseconds.milliseconds(10)
 
   package let files: [ScenarioFile]
@@ -49,7 +46,7 @@ package struct Crashes {
   }
 
   /// Returns a sentence for each scenario that counts its crash points and disk states.
-  package func count() throws -> [String] { try files.map { try plan($0).sentence } }
+  package func count() throws -> [String] { try files.map { try plan($0, WorkerLimits(count: 1)).sentence } }
 
   /// Runs the trials. Throws `Interrupted` after Ctrl-C.
   package func run(_ options: CampaignOptions, _ findings: FindingOptions) throws -> HuntReport {
@@ -86,49 +83,50 @@ package struct Crashes {
   {
     let start = ContinuousClock.now
     let system = try SystemUnderTest([file.scenario], at: file.path, outputs: campaign.outputs)
-    FileAccessLog.enable(scope: file.scenario.name)
-    let (baseline, all, sentence) = try plan(file)
+    let (baseline, sentence) = try plan(file, campaign.options.workers)
+    try system?.record(baseline.report.accesses)
     campaign.options.log(sentence)
-    let identity = "\(all.trials.count) \(selection)"
+    let identity = "\(baseline.trials.count) \(selection) \(baseline.report.row.summary.digest)"
     let trials = try ScenarioTrials(
-      campaign, path: file.path, baseline: baseline, identity: identity, points: [""], system, since: start,
-      until: deadline)
-    var plan = TrialPlan()
-    plan.notices = [sentence] + [baseline.scenario.notice(ofExpectationsMissingIn: all.base)].compactMap(\.self)
-    plan.findsLeader = baseline.scenario.cluster.program.settings.findsLeader
-    plan.crashes = CrashPlan(trials: all.trials.count, options: selection)
+      campaign, file, identity: identity, points: [""], system, since: start, until: deadline)
+    let base = file.scenario.changed {
+      $0.expectations = $0.expectationsUnderAnyFault
+      $0.sweep = nil
+      $0.finding = nil
+    }
+    var plan = TrialPlan(campaign.options.shard)
+    plan.notices = [sentence] + [file.scenario.notice(ofExpectationsMissingIn: base)].compactMap(\.self)
+    plan.findsLeader = base.cluster.program.settings.findsLeader
+    plan.crashes = CrashPlan(trials: baseline.trials.count, options: selection)
     trials.stored.plan = plan
     try trials.save()
-    return CrashStrategy(all, trials)
+    return CrashStrategy(base, baseline.trials, trials)
   }
 
   /// Runs the scenario without a crash, to list its crash points.
-  private func plan(_ file: ScenarioFile) throws -> (baseline: RunResult, all: CrashTrials, sentence: String) {
-    let scenario = file.scenario
+  private func plan(_ file: ScenarioFile, _ limits: WorkerLimits) throws -> (CrashPlanJob.Output, sentence: String)
+  {
+    let scenario = file.scenario.changed { $0.sweep = nil }
     try checkSelection(in: scenario)
-    var telemetry = TelemetryPlan.off
-    telemetry.crashStates = states ?? Self.defaultStates
-    let first = try Run(scenario, telemetry: telemetry).perform { _ in !Interruption.isRequested }
-    guard !Interruption.isRequested else { throw Interrupted() }
-    guard first.verdict == .pass, first.nondeterminismReason == nil else {
+    let job = CrashPlanJob(
+      states: states, nodes: nodes, from: from?.count, until: until?.count, downtime: downtime.count)
+    let workers = WorkerProcesses<CrashPlanJob>(limits) { _ in ScenarioWriter.yaml(scenario) }
+    guard let baseline = try workers.perform(job) else { throw Interrupted() }
+    let row = baseline.report.row
+    let subject = "\(scenario.name), seed \(scenario.seed)"
+    guard row.summary.verdict == .pass, row.summary.nondeterminismReason == nil else {
       throw UntestableScenario(
-        verdict: min(first.verdict, .inconclusive), description: "Without a crash, \(first.summary().headline)")
+        verdict: min(row.summary.verdict, .inconclusive),
+        description: "Without a crash, \(subject), \(row.sentence ?? "").")
     }
-    let end = until.map { .zero + $0 } ?? min(scenario.healAt, .zero + (scenario.duration - scenario.duration / 4))
-    let selected = first.crashPoints.filter { point in
-      let node = scenario.cluster.nodes[point.trigger.nodes[0].index]
-      return point.at - .zero >= from ?? .zero && point.at < end && (nodes.isEmpty || nodes.contains(node))
-    }
-    guard !selected.isEmpty else {
+    guard baseline.pointCount > 0 else {
       throw UntestableScenario(
         verdict: .inconclusive, description: "\(file.path): no node changes its disk in the selected interval")
     }
-    let parts = states ?? (selected.count > Self.manyCrashPoints ? 1 : Self.defaultStates)
-    let all = CrashTrials(of: first, at: selected, parts: parts, downtime: downtime)
     let sentence =
-      "\(scenario.name), seed \(first.seed): \(HumanFormat.count(UInt64(selected.count), "crash point")), at which the rules of "
-      + "\(scenario.fileSystem.rawValue) give \(HumanFormat.count(UInt64(all.trials.count), "different state"))."
-    return (first, all, sentence)
+      "\(subject): \(HumanFormat.count(UInt64(baseline.pointCount), "crash point")), at which the rules of "
+      + "\(scenario.fileSystem.rawValue) give \(HumanFormat.count(UInt64(baseline.trials.count), "different state"))."
+    return (baseline, sentence)
   }
 
   private func checkSelection(in scenario: Scenario) throws {
@@ -146,17 +144,18 @@ private struct CrashStrategy: Strategy {
   let trials: ScenarioTrials
   /// The numbers of this shard's trials that have no result yet.
   private(set) var open: ArraySlice<Int>
-  private let all: CrashTrials
-  private let context: FaultContext
+  /// The scenario to which each trial adds one of the crashes.
+  private let base: Scenario
+  private let crashes: [String]
   private let progress: ProgressDisplay
 
-  init(_ all: CrashTrials, _ trials: ScenarioTrials) {
-    self.all = all
+  init(_ base: Scenario, _ crashes: [String], _ trials: ScenarioTrials) {
+    self.base = base
+    self.crashes = crashes
     self.trials = trials
     let options = trials.campaign.options
     let done = Set(trials.stored.ledger.runs.map(\.number))
-    open = all.trials.indices.map { $0 + 1 }.filter { options.shard.has($0) && !done.contains($0) }[...]
-    context = FaultContext(hosts: all.base.hosts)
+    open = crashes.indices.map { $0 + 1 }.filter { options.shard.has($0) && !done.contains($0) }[...]
     if !done.isEmpty {
       options.log("\(done.count) trials have a result in \(options.directory); --fresh reruns them.")
     }
@@ -165,7 +164,7 @@ private struct CrashStrategy: Strategy {
 
   mutating func run() throws -> Executor.Stop {
     defer { progress.clear() }
-    let text = ScenarioWriter.yaml(all.base)
+    let text = ScenarioWriter.yaml(base)
     let trials = trials
     let stop = try trials.campaign.store.run(&self, subject: { _ in text }) { trials.hasTime }
     try trials.save()
@@ -173,7 +172,7 @@ private struct CrashStrategy: Strategy {
   }
 
   mutating func next() -> CrashJob? {
-    open.popFirst().map { CrashJob(number: $0, crash: ScenarioWriter.text(of: all.trials[$0 - 1], context)) }
+    open.popFirst().map { CrashJob(number: $0, crash: crashes[$0 - 1]) }
   }
 
   func observe(_ report: RunReport, of job: CrashJob) throws -> Bool {
@@ -183,11 +182,12 @@ private struct CrashStrategy: Strategy {
   }
 
   func investigate() throws {
-    func scenario(of run: TrialRun) -> Scenario? {
-      all.trials.indices.contains(run.number - 1) ? all.base.adding(all.trials[run.number - 1]) : nil
+    func scenario(of run: TrialRun) throws -> Scenario? {
+      crashes.indices.contains(run.number - 1) ? try base.adding(crashes[run.number - 1]) : nil
     }
     try trials.investigate(scenario: scenario) { finding, example, investigation in
-      guard let scenario = scenario(of: example), let investigation else { return scenario(of: example) }
+      guard let scenario = try scenario(of: example) else { return nil }
+      guard let investigation else { return scenario }
       return investigation.shrink(&finding, scenario)
     }
   }
@@ -203,13 +203,12 @@ struct CrashJob: WorkerJob {
 
   var subject: Int { 0 }
 
-  func perform(on scenario: Scenario) throws -> RunReport {
+  func perform(on scenario: Scenario, while shouldContinue: @escaping () -> Bool) throws -> RunReport {
     try RunReport(number: UInt64(number), of: scenario.name) {
-      let fault = try ScenarioReader.fault(text: crash, FaultContext(hosts: scenario.hosts))
-      var run = Run(scenario.adding(fault), telemetry: .off)
+      var run = Run(try scenario.adding(crash), telemetry: .off)
       run.requiredFaults = .last
-      let result = try run.perform()
-      return (result, TrialRecord(result, symptoms: try run.symptoms(of: result) { true }))
+      let result = try run.perform { _ in shouldContinue() }
+      return (result, TrialRecord(result, symptoms: try run.symptoms(of: result, while: shouldContinue)))
     }
   }
 
@@ -217,5 +216,8 @@ struct CrashJob: WorkerJob {
 }
 
 extension Scenario {
-  fileprivate func adding(_ fault: PlannedFault) -> Scenario { changed { $0.faults.append(fault) } }
+  fileprivate func adding(_ crash: String) throws -> Scenario {
+    let fault = try ScenarioReader.fault(text: crash, FaultContext(hosts: hosts))
+    return changed { $0.faults.append(fault) }
+  }
 }

@@ -89,6 +89,9 @@ private struct HuntTarget {
     guard !faultNames.isEmpty else { throw rejection("`hunt` excludes every fault kind; expected at least one") }
   }
 
+  /// Returns the text from which a worker reads a sweep point.
+  func subject(_ point: Int) -> String { FuzzJob.subject(scenarios[point], points[point]) }
+
   private var faultNames: [String] {
     points.flatMap(\.kinds).distinct.map(\.name)
       + (points.contains { !$0.plan.actions.isEmpty } ? ["the scenario's actions"] : [])
@@ -116,7 +119,7 @@ private final class HuntSearch: Strategy {
   /// Whether a process exits in the baseline run before any fault would start, so that a search is pointless.
   let failsBeforeFaults: Bool
   private let target: HuntTarget
-  private let baseline: RunResult
+  private let baseline: HuntBaseline
   private let baselineBehaviors: [UInt64]
   private var fuzzer: Fuzzer
   private let line: StatusLine
@@ -133,24 +136,28 @@ private final class HuntSearch: Strategy {
     let points = target.points
     let system = try SystemUnderTest(points.map(\.baseline), at: target.file.path, outputs: campaign.outputs)
     var isGuided = wantsGuidance
-    var first = try Self.runWithoutFaults(at: points[0], isGuided: &isGuided)
-    try system?.record(first.report.accesses)
-    baseline = first.run.result
-    let exit = baseline.violations.first.flatMap { $0.invariant.description == "process-runs" ? $0.at : nil }
-    failsBeforeFaults = points.count == 1 && exit ?? .never < .zero + points[0].window.lowerBound
+    let report: RunReport
+    var record: TrialRecord
+    (report, record, baseline) = try Self.runWithoutFaults(target, campaign.options, isGuided: &isGuided)
+    try system?.record(report.accesses)
+    failsBeforeFaults = points.count == 1 && baseline.exitsBeforeFaults
     if failsBeforeFaults { Terminal.log("A process exits before the fault window, so the search is skipped.\n") }
     fuzzer = Fuzzer(
-      points, seed: target.seed, isGuided: isGuided, shard: campaign.options.shard, baseline: &first.run)
-    baselineBehaviors = first.run.record.feedback?.behaviors ?? []
+      points, seed: target.seed, isGuided: isGuided, shard: campaign.options.shard, budget: baseline.budget,
+      baseline: &record)
+    baselineBehaviors = record.feedback?.behaviors ?? []
+    let summary = report.row.summary
     trials = try ScenarioTrials(
-      campaign, path: target.file.path, baseline: baseline,
-      identity: "\(wantsGuidance) \(target.file.scenario.huntText) \(points.map(\.settings))",
-      points: points.map(\.settings),
-      system, since: start, until: deadline)
-    if baseline.verdict == .violation, !trials.stored.ledger.runs.contains(where: { $0.number == 0 }) {
-      _ = try trials.add(first.report, first.run.record, point: 0)
+      campaign,
+      ScenarioFile(
+        path: target.file.path,
+        scenario: points[0].scenario(of: try FuzzJob.baseline(isGuided: false).trial(at: points[0]))),
+      identity: "\(wantsGuidance) \(target.file.scenario.huntText) \(points.map(\.settings)) \(summary.digest)",
+      points: points.map(\.settings), system, since: start, until: deadline)
+    if record.verdict == .violation, !trials.stored.ledger.runs.contains(where: { $0.number == 0 }) {
+      _ = try trials.add(report, record, point: 0)
     }
-    trials.stored.plan = plan
+    trials.stored.plan = plan(assertions: summary.marks.filter { MarkCount.isProperty($0.name) })
     let rechecks = trials.stored.ledger.rechecks(at: points)
     fuzzer.rechecks = rechecks.due
     trials.stored.plan.excluded = rechecks.excluded
@@ -158,49 +165,44 @@ private final class HuntSearch: Strategy {
   }
 
   /// Executes the fault-free baseline run, which detects a cluster that is broken regardless of faults.
-  private static func runWithoutFaults(at point: HuntPoint, isGuided: inout Bool) throws -> (
-    run: (result: RunResult, record: TrialRecord), report: RunReport
-  ) {
-    func perform(isGuided: Bool) throws -> (run: (result: RunResult, record: TrialRecord), report: RunReport) {
-      var run: (result: RunResult, record: TrialRecord)?
-      let report = try RunReport(number: 0, of: point.baseline.name) {
-        let finished = try FuzzJob.baseline(isGuided: isGuided).perform(at: point) { !Interruption.isRequested }
-        run = finished
-        return finished
-      }
-      guard let run, !Interruption.isRequested else { throw Interrupted() }
-      return (run, report)
-    }
-    var first = try perform(isGuided: isGuided)
+  private static func runWithoutFaults(_ target: HuntTarget, _ options: CampaignOptions, isGuided: inout Bool)
+    throws
+    -> (RunReport, TrialRecord, HuntBaseline)
+  {
+    let workers = WorkerProcesses<FuzzJob>(options.workers, subject: target.subject)
+    guard var report = try workers.perform(.baseline(isGuided: isGuided)) else { throw Interrupted() }
     // A program that verifies its own code detects the coverage probes.
-    if first.run.result.verdict != .pass, !first.run.result.files.isEmpty {
-      var plain = try perform(isGuided: false)
-      plain.report.accesses += first.report.accesses
-      first.report.accesses = plain.report.accesses
-      if plain.run.result.digest != first.run.result.digest {
+    if report.row.summary.verdict != .pass, report.baseline?.files?.isEmpty == false {
+      guard let plain = try workers.perform(.baseline(isGuided: false)) else { throw Interrupted() }
+      let accesses = report.accesses + plain.accesses
+      if plain.row.summary.digest != report.row.summary.digest {
         Terminal.log(
           "warning: coverage probes change the program's behavior, so the hunt falls back to --independent\n")
         isGuided = false
-        first = plain
+        report = plain
       }
+      report.accesses = accesses
     }
-    let result = first.run.result
-    if let reason = result.nondeterminismReason {
+    if let reason = report.row.summary.nondeterminismReason {
       Terminal.log("warning: findings may not be reproducible, because \(reason)\n")
     }
-    guard result.verdict == .inconclusive else { return first }
-    throw UntestableScenario(verdict: .inconclusive, description: "Without a fault, \(result.summary().headline)")
+    guard let record = report.record, let baseline = report.baseline, record.verdict != .inconclusive else {
+      throw UntestableScenario(
+        verdict: report.row.summary.verdict,
+        description: "Without a fault, \(target.file.scenario.name), seed \(target.seed), "
+          + "\(report.baseline?.sentence ?? report.row.sentence ?? "").")
+    }
+    return (report, record, baseline)
   }
 
-  private var plan: TrialPlan {
-    var plan = TrialPlan()
+  private func plan(assertions: [MarkCount]) -> TrialPlan {
+    var plan = TrialPlan(options.shard)
     plan.notices = points.compactMap(\.uncheckedNotice).distinct
     plan.points = points.map(\.settings)
     plan.expectsFailover = points.contains(where: \.expectsFailover)
     plan.findsLeader = points.contains(where: \.countsFailovers)
-    for mark in baseline.marks where MarkCount.isProperty(mark.name) { plan.assertions[mark.name] = mark.count > 0 }
-    // Most built-in rare events concern simulated disks and links.
-    if baseline.recovery == nil { plan.rareEvents = baseline.marks.map(\.name) }
+    for mark in assertions { plan.assertions[mark.name] = mark.count > 0 }
+    plan.rareEvents = baseline.rareEvents
     return plan
   }
 
@@ -221,7 +223,7 @@ private final class HuntSearch: Strategy {
     fuzzer.resume(after: trials.stored.ledger.runs.filter { $0.number > 0 }.map { ($0.number, $0.record) })
     var strategy = self
     let stop = try trials.campaign.store.run(
-      &strategy, subject: { [target] in TrialJob.subject(target.scenarios[$0], target.points[$0]) }
+      &strategy, subject: target.subject
     ) { [self] in
       let ledger = trials.stored.ledger
       let counts = [
@@ -246,11 +248,10 @@ private final class HuntSearch: Strategy {
     return stop
   }
 
-  func next() -> TrialJob? { fuzzer.next().map(TrialJob.init) }
+  func next() -> FuzzJob? { fuzzer.next() }
 
-  func observe(_ report: RunReport, of trialJob: TrialJob) throws -> Bool {
+  func observe(_ report: RunReport, of job: FuzzJob) throws -> Bool {
     guard var record = report.record else { preconditionFailure("each run of a hunt has a record") }
-    let job = trialJob.job
     let point = points[job.point]
     if record.verdict < .violation {
       record.recheck = job.recheck
@@ -279,7 +280,9 @@ private final class HuntSearch: Strategy {
       guard case (var trial, let point)? = try trial(of: example) else { return nil }
       trial.setup.allowedExits.removeAll { $0 == finding.id }
       guard let investigation else { return point.scenario(of: trial) }
-      return investigation.shrink(&finding, trial, at: point, budget: fuzzer.budget)
+      guard let index = points.firstIndex(where: { $0.settings == point.settings }) else { return nil }
+      let workers = WorkerProcesses<FuzzJob>(options.workers) { [target] _ in target.subject(index) }
+      return try investigation.shrink(&finding, trial, at: point, budget: fuzzer.budget, on: workers)
     }
   }
 
@@ -297,7 +300,7 @@ private final class HuntSearch: Strategy {
       "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(baselineBehaviors.count) of them without faults."
     var counts: [String] = []
     var lines = ""
-    for file in baseline.files.distinct {
+    for file in (baseline.files ?? []).distinct {
       let missed = file.functions.filter { !seen.contains(ProgramFile.behavior(of: $0)) }
       let called = file.functions.count - missed.count
       guard called > 0 else { continue }
@@ -307,38 +310,13 @@ private final class HuntSearch: Strategy {
       lines += missed.sorted().map { "\(file.name) \($0)\n" }.joined()
     }
     guard !counts.isEmpty else {
-      let isExpected = baseline.startedFiles != nil && fuzzer.isGuided
+      let isExpected = baseline.files != nil && fuzzer.isGuided
       return [behaviors]
         + (isExpected
           ? ["Function coverage is unavailable, because it requires native executables with symbols."] : [])
     }
-    let path = "\(options.directory)/unreached-\(baseline.scenario.name).txt"
+    let path = "\(options.directory)/unreached-\(target.file.scenario.name).txt"
     try OutputFile.write(lines.utf8, to: path)
     return [behaviors, "Functions called: \(counts.listed).\(lines.isEmpty ? "" : " \(path) lists the others.")"]
   }
-}
-
-/// A run of a hunt in a worker process.
-struct TrialJob: WorkerJob {
-  let job: FuzzJob
-
-  var subject: Int { job.point }
-
-  /// The first line has the settings of the sweep point, and the scenario follows.
-  static func subject(_ scenario: Scenario, _ point: HuntPoint) -> String {
-    point.settings + "\n" + ScenarioWriter.yaml(scenario)
-  }
-
-  static func readSubject(_ text: String) throws -> HuntPoint {
-    let settings = text.prefix { $0 != "\n" }
-    return HuntPoint(
-      try ScenarioReader.read(text: String(text.dropFirst(settings.count)), file: "<job>"),
-      settings: String(settings))
-  }
-
-  func perform(on point: HuntPoint) throws -> RunReport {
-    try RunReport(number: UInt64(job.number), of: point.baseline.name) { try job.perform(at: point) }
-  }
-
-  func output(after loss: WorkerLoss) -> RunReport { RunReport(number: UInt64(job.number), after: loss) }
 }

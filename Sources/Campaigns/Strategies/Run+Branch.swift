@@ -10,28 +10,29 @@ extension Run {
   ///
   /// - Parameters:
   ///   - moments: the branch times in ascending order. Times after the end of the run are ignored.
-  ///   - fingerprint: the fingerprint of the original run's failure, if any.
+  ///   - symptom: the ID of the original run's symptom, if it failed.
   ///   - shouldContinue: called periodically from several threads; returns false to cancel the search.
   ///   - onPoint: called with each completed branch point; an error ends the search.
   /// - Throws: any error thrown by `onPoint`.
   package func branch(
-    at moments: [Instant], seeds: ClosedRange<UInt64>, like fingerprint: FailureFingerprint?, jobs: Int,
+    at moments: [Instant], seeds: ClosedRange<UInt64>, like symptom: String?, jobs: Int,
     shouldContinue: @escaping @Sendable () -> Bool, onPoint: @escaping (BranchPoint) throws -> Void
   ) throws {
     let branching = Branching(
       run: self, moments: moments, seeds: seeds,
-      fingerprint: fingerprint,
+      symptom: symptom,
       jobs: jobs, shouldContinue: shouldContinue, onPoint: onPoint)
     try scenario.simulate(seed: seed, for: branching).get()
   }
 
   private struct Continuation: SimulationVisitor {
     /// The result of one continuation; nil if it was interrupted.
-    typealias Outcome = (failed: Bool, FailureFingerprint?)?
+    typealias Outcome = (failed: Bool, isSame: Bool)?
 
     let run: Run
     let moment: Instant
     let seed: UInt64
+    let symptom: String?
     let shouldContinue: @Sendable () -> Bool
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Outcome where J.Watched == P {
@@ -40,7 +41,9 @@ extension Run {
 
     func finish<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Outcome where J.Watched == P {
       simulation.reseed(seed)
-      return run.finish(&simulation, while: shouldContinue).map { ($0.verdict == .violation, $0.fingerprint) }
+      return run.finish(&simulation, while: shouldContinue).map { result in
+        (result.verdict == .violation, result.symptoms.first?.matches(symptom ?? "") == true)
+      }
     }
   }
 
@@ -48,7 +51,7 @@ extension Run {
     let run: Run
     let moments: [Instant]
     let seeds: ClosedRange<UInt64>
-    let fingerprint: FailureFingerprint?
+    let symptom: String?
     let jobs: Int
     let shouldContinue: @Sendable () -> Bool
     let onPoint: (BranchPoint) throws -> Void
@@ -72,10 +75,12 @@ extension Run {
       var failures = 0
       var same = 0
       let run = run
+      let symptom = symptom
       let trunk = simulation
       let executor = Executor(isInterrupted: { !shouldContinue() })
       let stop = try? executor.run(seeds, threads: jobs) { seed, shouldContinue -> Continuation.Outcome in
-        let continuation = Continuation(run: run, moment: trunk.now, seed: seed, shouldContinue: shouldContinue)
+        let continuation = Continuation(
+          run: run, moment: trunk.now, seed: seed, symptom: symptom, shouldContinue: shouldContinue)
         // Real processes cannot be copied, so each continuation replays the run up to the branch time.
         guard !run.scenario.cluster.program.startsProcesses else {
           return run.scenario.simulate(seed: run.seed, for: continuation)
@@ -83,10 +88,10 @@ extension Run {
         var branch = trunk.fork()
         return continuation.finish(&branch)
       } observe: { outcome, _ in
-        guard let (hasFailed, found) = outcome else { return false }
+        guard let (hasFailed, isSame) = outcome else { return false }
         runs += 1
         if hasFailed { failures += 1 }
-        if hasFailed, found == fingerprint { same += 1 }
+        if isSame { same += 1 }
         return true
       }
       // If a run was interrupted, the counts for this moment would be incomplete.

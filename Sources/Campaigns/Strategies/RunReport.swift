@@ -5,14 +5,17 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRun
-import FaultlineScenarioLanguage
+import FaultlineRunner
 import FaultlineScenarios
+import FaultlineShrinker
 import FaultlineStore
 import FaultlineText
 import Foundation
 
 /// The jobs that a worker process can perform. A new strategy adds its job here.
-package let workerJobs: [any WorkerJob.Type] = [SeedJob.self, CrashJob.self, TrialJob.self]
+package let workerJobs: [any WorkerJob.Type] = [
+  RunJob.self, DigestJob.self, SeedJob.self, CrashPlanJob.self, CrashJob.self, FuzzJob.self, CandidateJob.self,
+]
 
 /// What a worker process reports about one run.
 package struct RunReport: Codable, Sendable {
@@ -21,6 +24,8 @@ package struct RunReport: Codable, Sendable {
   var record: TrialRecord?
   /// The file accesses that this worker has not yet reported for the scenario.
   var accesses: [FileAccess] = []
+  /// Nil unless this is a finished baseline run of a hunt.
+  var baseline: HuntBaseline?
 
   /// Performs a run and reports it.
   ///
@@ -53,33 +58,9 @@ package struct RunReport: Codable, Sendable {
 
   /// Reports a run whose worker was lost.
   init(number: UInt64, after loss: WorkerLoss) {
-    let verdict: Verdict
-    let sentence: String
-    var message = ""
-    switch loss {
-    case .crashed(let ending, let cause):
-      verdict = .crashed
-      sentence = "crashed: its process was \(ending)\(cause.map { ": \($0)" } ?? "")"
-      // The text before the message of a trap names a file and a line.
-      message = cause?.components(separatedBy: "atal error: ").last ?? ending
-    case .outOfMemory(let limit):
-      verdict = .outOfMemory
-      sentence =
-        "ran out of memory"
-        + (limit.map { ": the limit is \(HumanFormat.figure(Double($0) / Double(1 << 30), unit: "GiB"))" } ?? "")
-    case .hung(let timeout):
-      verdict = .hung
-      sentence = "hung: it took more than \(HumanFormat.duration(Int64(timeout / .nanoseconds(1)))) of real time"
-    }
-    let symptom = Symptom(verdict.rawValue, message: message)
-    row = RunRow(RunSummary(seed: number, verdict: verdict), fingerprint: symptom.id, sentence: sentence, cpuNS: 0)
-    record = TrialRecord(verdict: verdict, symptom: symptom)
-  }
-}
-
-extension WorkerJob where Subject == Scenario {
-  package static func readSubject(_ text: String) throws -> Scenario {
-    try ScenarioReader.read(text: text, file: "<job>")
+    let summary = RunSummary(seed: number, after: loss)
+    row = RunRow(summary, fingerprint: loss.symptom.id, sentence: summary.sentence, cpuNS: 0)
+    record = TrialRecord(verdict: summary.verdict, symptom: loss.symptom)
   }
 }
 

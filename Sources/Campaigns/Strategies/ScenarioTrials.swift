@@ -4,6 +4,7 @@ import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -41,11 +42,11 @@ final class ScenarioTrials {
   /// Registers a scenario, and loads what is still valid of its earlier results.
   ///
   /// - Parameters:
-  ///   - baseline: the run without added faults, which began at `start`.
-  ///   - identity: the options that affect which runs are made.
+  ///   - baseline: the scenario of the run without added faults, which began at `start`.
+  ///   - identity: the options that affect which runs are made, and the digest of that run.
   ///   - points: the settings of each sweep point.
   init(
-    _ campaign: TrialCampaign, path: String, baseline: RunResult, identity: String, points: [String],
+    _ campaign: TrialCampaign, _ baseline: ScenarioFile, identity: String, points: [String],
     _ system: SystemUnderTest?,
     since start: ContinuousClock.Instant, until deadline: ContinuousClock.Instant?
   ) throws {
@@ -54,13 +55,14 @@ final class ScenarioTrials {
     self.deadline = deadline
     runTime = ContinuousClock.now - start
     let name = baseline.scenario.name
+    let path = baseline.path
     let results = campaign.store.results
     var stored = try StoredTrials(of: name, in: results)
     let text = ScenarioWriter.brief(
       baseline.scenario, in: URL(fileURLWithPath: path).deletingLastPathComponent().path)
     let command = Invocation.command([stored.ledger.command, path])
     let plan = PlannedSet(
-      scenario: name, path: path, text: "\(text)# \(identity)\n# baseline \(baseline.digest)\n",
+      scenario: name, path: path, text: "\(text)# \(identity)\n",
       version: Version.current,
       // Nodes that are written in Swift are part of this executable.
       build: Version.isExact ? Version.commit : Version.build, seeds: 0...0,
@@ -71,16 +73,14 @@ final class ScenarioTrials {
       stored.ledger.beginVersion()
       try stored.save(in: results)
     }
-    self.stored = try StoredTrials(of: name, in: results)
-    self.stored.ledger.apply(campaign.listed)
+    self.stored = try StoredTrials(of: name, in: results, listed: campaign.listed)
   }
 
   func save() throws { try stored.save(in: store.results) }
 
   /// Lets Slurm make the runs, and loads them.
   func reload() throws {
-    stored = try StoredTrials(of: stored.ledger.scenario, in: store.results)
-    stored.ledger.apply(campaign.listed)
+    stored = try StoredTrials(of: stored.ledger.scenario, in: store.results, listed: campaign.listed)
   }
 
   /// Stores a run. Returns the findings that it is the first to show, and whether the campaign should go on.
@@ -133,6 +133,7 @@ final class ScenarioTrials {
   /// - Parameter scenario: returns the scenario of a stored run; nil if it cannot be rebuilt.
   func investigate(scenario: (TrialRun) throws -> Scenario?, _ reproduce: Reproducer) throws {
     try save()
+    FileAccessLog.enable(scope: stored.ledger.scenario)
     let pending = pending
     for (position, index) in pending.enumerated() {
       var finding = stored.ledger.findings[index]
@@ -169,6 +170,7 @@ final class ScenarioTrials {
   private func investigation(of id: String, within limit: Duration, _ line: StatusLine) -> Investigation {
     var control = Shrinker.Control(jobs: campaign.options.workers.count)
     control.isInterrupted = { Interruption.isRequested }
+    control.usesProcesses = true
     control.onProgress = {
       line.show("Shrinking \(id): \(HumanFormat.count(UInt64($0.size.faults), "fault")) left after \($0.runs) runs")
     }

@@ -1,4 +1,5 @@
 import FaultlineConsole
+import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -22,6 +23,20 @@ struct TrialPlan: Codable {
   var excluded: [String] = []
   /// Nil for a hunt.
   var crashes: CrashPlan?
+  /// The shards whose runs the store has.
+  var shards: [Shard]
+  /// Whether the store is the result of a merge, and so should have all shards.
+  var isMerged = false
+
+  init(_ shard: Shard = .whole) { shards = [shard] }
+
+  /// The numbers of the shards that a merge has left out.
+  var missingShards: [Int] {
+    let missing = Set(shards.map(\.count)).sorted().map { count in
+      (1...count).filter { number in !shards.contains { $0.number == number && $0.count == count } }
+    }
+    return isMerged ? missing.min { $0.count < $1.count } ?? [] : []
+  }
 }
 
 /// The stored runs and findings of one scenario of `hunt` or `crashes`.
@@ -33,16 +48,20 @@ struct StoredTrials {
 
   private var scenario: String { ledger.scenario }
 
-  init(of scenario: String, in results: ResultSet) throws {
+  /// Loads a scenario. `listed` has the entries of the findings file, if it is to replace the stored statuses.
+  init(of scenario: String, in results: ResultSet, listed: [KnownFinding]? = nil) throws {
     plan = try results.notes(TrialPlan.self, "plan", of: scenario).first ?? TrialPlan()
     inherited = try results.notes([StoredTrial].self, "corpus", of: scenario).first ?? []
     let findings = try results.notes(KnownFinding.self, "finding", of: scenario).sorted { $0.number < $1.number }
     ledger = FindingLedger(scenario: scenario, command: try results.kind().rawValue, findings: findings)
     tellLedger()
+    // Which symptoms are findings depends on which ones are accepted.
+    if let listed { ledger.apply(listed) }
     for (number, sentence, record) in try results.trials(TrialRecord.self, of: scenario) {
       ledger.add(TrialRun(number: number, sentence: sentence, record))
     }
     ledger.update()
+    if let listed { ledger.apply(listed) }
   }
 
   private mutating func tellLedger() {
@@ -156,14 +175,23 @@ struct StoredTrials {
       "The finding \(finding.id) has not failed, but is not confirmed as fixed. Rerun the command, with "
         + (plan.crashes == nil ? "more time" : "all of its trials") + ", or set its status in the findings file."
     }
+    if !plan.missingShards.isEmpty {
+      reasons.append("These shards are missing: \(plan.missingShards.map(String.init).listed).")
+    }
     let records = runs.map(\.record)
     if !hasFailed, !records.isEmpty, !records.contains(where: \.isChecked),
       records.contains(where: \.verdict.isFailure)
     {
       reasons.append("Accepted findings ended all conclusive runs early, so nothing else was checked.")
     }
-    guard plan.crashes == nil else {
-      if runs.isEmpty { reasons.append("No trial was run.") }
+    if let trials = plan.crashes?.trials {
+      let due = plan.isMerged ? trials : plan.shards[0].share(of: trials)
+      let done = runs.count { plan.isMerged || plan.shards[0].has($0.number) }
+      if runs.isEmpty {
+        reasons.append("No trial was run.")
+      } else if done < due, !hasFailed {
+        reasons.append("Only \(done) of \(due) trials have a result. Rerun the command to continue.")
+      }
       let count = records.count { $0.verdict == .inconclusive }
       return reasons
         + (count > 0 ? ["\(HumanFormat.count(UInt64(count), "trial")) had an inconclusive result."] : [])
@@ -183,6 +211,19 @@ struct StoredTrials {
     let conclusive = Set(records.filter { $0.verdict != .inconclusive }.map(\.feedback?.point))
     let untested = plan.points.enumerated().filter { !conclusive.contains($0.offset) && !$0.element.isEmpty }
     return reasons + untested.map { "No run with \($0.element) was conclusive." }
+  }
+}
+
+extension ResultSet {
+  /// Records which shards of `hunt` or `crashes` this merged store was made from.
+  package func noteShards(of parts: [ResultSet]) throws {
+    for scenario in try sets().map(\.set.scenario) {
+      let plans = try parts.flatMap { try $0.notes(TrialPlan.self, "plan", of: scenario) }
+      guard var plan = plans.first else { continue }
+      plan.shards = plans.flatMap(\.shards).distinct
+      plan.isMerged = true
+      try store(notes: [("plan", "", plan)], of: scenario)
+    }
   }
 }
 

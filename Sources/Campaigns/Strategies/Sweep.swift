@@ -3,6 +3,7 @@ import FaultlineConsole
 import FaultlineExecutor
 import FaultlinePrimitives
 import FaultlineRun
+import FaultlineRunner
 import FaultlineScenarios
 import FaultlineStore
 
@@ -89,9 +90,9 @@ extension SeedJob: WorkerJob {
 
   package var subject: Int { point }
 
-  package func perform(on scenario: Scenario) throws -> RunReport {
+  package func perform(on scenario: Scenario, while shouldContinue: @escaping () -> Bool) throws -> RunReport {
     try RunReport(number: seed, of: scenario.name) {
-      (try Run(scenario, seed: seed, telemetry: .off).perform(), nil)
+      (try Run(scenario, seed: seed, telemetry: .off).perform(progress: { _ in shouldContinue() }), nil)
     }
   }
 

@@ -1,12 +1,10 @@
-import FaultlineArtifacts
 import FaultlineConsole
+import FaultlineExecutor
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineScenarioLanguage
-import FaultlineScenarios
+import FaultlineRunner
 import FaultlineStore
 import FaultlineSystem
-import Foundation
 
 /// Stores the artifacts and HTML report of one run per distinct failure in `DIR/failures`. A sweep collects no
 /// spans and renders no reports, so these runs are replayed after it finishes.
@@ -27,29 +25,23 @@ package struct SweepFailureStore {
     return directory.isDirectory ? directory : nil
   }
 
-  package func keep(_ summary: SweepSummary, of grid: SweepGrid, isQuiet: Bool) throws {
-    // Skip seeds that crashed, hung or ran out of memory, because they would do the same to this process.
+  package func keep(_ summary: SweepSummary, of grid: SweepGrid, _ options: CampaignOptions) throws {
+    // Seeds that crashed, hung or ran out of memory would do so again.
     let groups = summary.groups.filter { [.violation, .inconclusive].contains($0.verdict) }.prefix(
       Self.maxStoredFailures)
     let missing = groups.filter { directory(scenario: $0.scenario, seed: $0.seed, digest: $0.digest) == nil }
-    if !missing.isEmpty, !isQuiet {
-      Terminal.log("Replaying \(HumanFormat.count(UInt64(missing.count), "failure")) to generate reports.\n")
-    }
-    do {
-      for group in missing {
-        guard let text = grid.text(scenario: group.scenario, settings: group.settings) else { continue }
-        let run = Run(
-          try ScenarioReader.read(text: text, file: group.scenario), seed: UInt64(clamping: group.seed))
-        let start = ContinuousClock.now
-        let result = try run.perform(rendersReport: true, progress: { _ in !Interruption.isRequested }).diagnosed()
-        let summary = result.summary(version: Version.current, wall: start.elapsed, replay: group.replay)
-        _ = try store.keep(
-          result, summary, rendersReport: result.events <= Run.maxRenderedEvents,
-          while: { !Interruption.isRequested })
+      .compactMap { group in grid.text(scenario: group.scenario, settings: group.settings).map { (group, text: $0) }
       }
-    } catch {
-      // After an interrupt, the sweep's results are still complete and should be shown.
-      guard Interruption.isRequested else { throw error }
+    guard !missing.isEmpty else { return }
+    options.log("Replaying \(HumanFormat.count(UInt64(missing.count), "failure")) to generate reports.")
+    let jobs = missing.map(\.0).enumerated().map { index, group in
+      RunJob(subject: index, seed: UInt64(clamping: group.seed), replay: group.replay, .init(directory: store.root))
+    }
+    // After an interrupt, the sweep's results are still complete and should be shown.
+    let workers = WorkerProcesses<RunJob>(WorkerLimits(count: options.workers.count)) { missing[$0].text }
+    try Executor().run(jobs, on: workers) { output, _ in
+      _ = try output.get()
+      return true
     }
   }
 }

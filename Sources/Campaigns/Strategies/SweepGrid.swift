@@ -77,14 +77,14 @@ package struct SweepGrid {
   /// Returns the scenario's seed, followed by those that the scenario of a finding needs after a rebuild.
   private static func ownSeeds(of file: ScenarioFile) throws -> ClosedRange<UInt64> {
     let seed = file.scenario.seed
-    guard let finding = file.scenario.finding, seed <= SweepPlan.maxSeed else { return seed...seed }
-    guard finding.seeds > 0 else {
+    guard let finding = file.scenario.finding else { return seed...seed }
+    guard !finding.needsExactTiming else {
       throw CommandError(
         .badInput,
         "\(file.path): \(finding.id) failed only with exact timing, so a pass would prove nothing; expected --seeds"
       )
     }
-    return seed...seed + UInt64(finding.seeds)
+    return finding.seeds(from: seed)
   }
 
   /// Returns the canonical scenario YAML of a grid point, or nil if there is no such point.

@@ -79,8 +79,29 @@ final class TrialCampaign {
   }
 
   private static func readList(_ path: String) throws -> [KnownFinding] {
-    try FindingsFile.read(
-      String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self), path: path)
+    var status = stat()
+    guard lstat(path, &status) == 0 || errno != ENOENT else { return [] }
+    guard let contents = try? Data(contentsOf: URL(fileURLWithPath: path)), !path.isDirectory else {
+      throw CommandError(.badInput, "\(path): cannot be read; expected a findings file")
+    }
+    return try FindingsFile.read(String(decoding: contents, as: UTF8.self), path: path)
+  }
+
+  /// Waits until no other command is updating the findings file. Closing the returned descriptor releases the lock.
+  private func lockList() throws -> Int32 {
+    while true {
+      let descriptor = open(listPath, O_RDONLY | O_CREAT | O_CLOEXEC, 0o666)
+      guard descriptor >= 0 else { throw CommandError(.inputOutput, "\(listPath): cannot write the file") }
+      // Some network file systems have no locks.
+      guard flock(descriptor, LOCK_EX) == 0 else { return descriptor }
+      var locked = stat()
+      var current = stat()
+      fstat(descriptor, &locked)
+      stat(listPath, &current)
+      // If the previous holder has replaced the file, the lock does not cover the new one.
+      if locked.st_ino == current.st_ino { return descriptor }
+      close(descriptor)
+    }
   }
 
   /// Returns the deadline for one of several scenarios, which share the remaining time equally.
@@ -130,6 +151,8 @@ final class TrialCampaign {
   func finish(_ scenarios: [String]) throws -> HuntReport {
     let results = store.results
     let known = try results.notes(KnownFinding.self, "finding", of: nil).filter { scenarios.contains($0.scenario) }
+    let lock = findingOptions.updatesFile ? try lockList() : nil
+    defer { if let lock { close(lock) } }
     // A hunt in another scenario may have updated the file meanwhile.
     let others = try Self.readList(listPath).filter { entry in
       !known.contains { $0.id == entry.id && $0.scenario == entry.scenario }

@@ -101,8 +101,12 @@ package struct FindingLedger {
   package mutating func add(_ run: TrialRun) -> [KnownFinding] {
     runs.append(run)
     var shown: [KnownFinding] = []
+    var hasFailure = false
     for symptom in run.record.symptoms {
-      let id = symptom.id { id in findings.contains { $0.id == id && $0.status != .fixed } }
+      let id = symptom.id(among: isKnown)
+      // A secondary symptom waits until its possible cause is accepted, and could otherwise hide it.
+      if symptom.isSecondary, hasFailure, !isKnown(id) { continue }
+      if !accepted.contains(id) { hasFailure = true }
       let index = findings.firstIndex { $0.id == id } ?? create(id, from: run, symptom)
       reopen(index)
       if evidence[id] == nil { shown.append(findings[index]) }
@@ -115,6 +119,8 @@ package struct FindingLedger {
     }
     return shown
   }
+
+  private func isKnown(_ id: String) -> Bool { findings.contains { $0.id == id && $0.status != .fixed } }
 
   private mutating func create(_ id: String, from run: TrialRun, _ symptom: Symptom) -> Int {
     var finding = KnownFinding()

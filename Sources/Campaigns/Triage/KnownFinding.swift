@@ -60,7 +60,7 @@ package struct KnownFinding: Codable, Sendable {
   }
 
   /// Returns the number of runs of which at least one fails with a probability of 99 %.
-  static func runsToSeeFailure(withProbability probability: Double) -> Int {
+  package static func runsToSeeFailure(withProbability probability: Double) -> Int {
     precondition(probability > 0 && probability < 1, "an estimated probability is never certain")
     return Int((log(0.01) / log1p(-probability)).rounded(.up))
   }

@@ -25,10 +25,12 @@ extension ExpectationEvaluator {
         let gaps = zip([period.lowerBound] + passes, passes + [period.upperBound])
         guard let (from, to) = gaps.first(where: { $1 - $0 > bound + record.delay }) else { continue }
         let reason = record.results.last { $0.at < to }?.failure ?? "its server was not running"
-        return Self.recovers(
-          .violated,
-          "\(clients.recording.processes[record.process]) was not healthy for \(text(to - from)) without a fault, from "
-            + "\(HumanFormat.moment(from.nanoseconds)) on, expected at most \(text(bound)): \(reason)")
+        let name = clients.recording.processes[record.process]
+        let detail =
+          "\(name) was not healthy for \(text(to - from)) without a fault, from "
+          + "\(HumanFormat.moment(from.nanoseconds)) on, expected at most \(text(bound)): \(reason)"
+        let hasRecovered = record.results.contains { $0.failure == nil && $0.at >= to }
+        return Finding(violated: "recovers", detail: detail, cause: "\(name) \(hasRecovered ? "late" : reason)")
       }
     }
     let open = health.filter { record in record.results.last.map { $0.failure != nil || $0.at < heal } ?? true }
@@ -60,6 +62,18 @@ extension ExpectationEvaluator {
     Finding(name: "recovers", outcome: outcome, detail: detail)
   }
 
+  /// A slow recovery is another bug than an outage that does not end, and so are outages with different errors.
+  private func violation(_ detail: String, _ wait: ClientMeasures.RecoveryTime) -> Finding {
+    let error = clients.scenario.cluster.program.kind.usesRealProcesses ? wait.lastError : nil
+    var finding = Finding(violated: "recovers", detail: detail, cause: wait.hasRecovered ? "late" : error ?? "")
+    if let heal = clients.lastHeal, let (bound, _) = clients.scenario.recovery,
+      !clients.operations.contains(where: { heal <= $0.invoked && $0.invoked <= heal + bound })
+    {
+      finding.symptom?.variant = "no request in time"
+    }
+    return finding
+  }
+
   private func groupRecovers(within bound: Nanoseconds, _ kinds: Scenario.Operations, after heal: Instant)
     -> Finding
   {
@@ -73,8 +87,9 @@ extension ExpectationEvaluator {
         wait.hasRecovered
         ? "\(formatted(wait, after: heal)), expected within \(text(bound))"
         : "\(subject(name)) succeeded in the \(formatted(wait, after: heal))" + lastError(of: wait)
-      guard let stall else { return Self.recovers(.violated, detail) }
-      return Self.recovers(stall.isUnavoidable ? .inconclusive : .violated, "\(detail): \(stall.sentence)")
+      guard let stall else { return violation(detail, wait) }
+      let explained = "\(detail): \(stall.sentence)"
+      return stall.isUnavoidable ? Self.recovers(.inconclusive, explained) : violation(explained, wait)
     }
     if let (name, wait) = waits.first(where: { !$0.wait.hasRecovered }) {
       return Self.recovers(
@@ -108,14 +123,14 @@ extension ExpectationEvaluator {
         wait.hasRecovered
         ? "the first operation \(part.phrase)\(more) succeeded \(formatted(wait, after: heal)), expected within \(text(bound))"
         : "no operation \(part.phrase)\(more) succeeded in the \(formatted(wait, after: heal))"
-      return Self.recovers(.violated, detail + lastError(of: wait))
+      return violation(detail + lastError(of: wait), wait)
     }
     // A recurring outage counts even if it ends during the settle phase.
     let untilSettled = Array(clients.operations.prefix { clients.isPlanned($0) || !$0.isServed })
     let failureStreaks =
       audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
     if let streak = failureStreaks.first(where: { $0.hasServed && $0.length > bound }) {
-      return Self.recovers(.violated, streak.sentence)
+      return Finding(violated: "recovers", detail: streak.sentence, cause: streak.lastError ?? "")
     }
     guard whole.outcome == .passed else { return whole }
     for part in targets where part.isServer {

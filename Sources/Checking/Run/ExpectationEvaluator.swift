@@ -90,14 +90,14 @@ struct ExpectationEvaluator {
   }
 
   /// Reports how many of the expected rare events occurred in this run. The expectation as a whole spans many runs,
-  /// so it is evaluated separately, by `Sometimes`.
+  /// so it is evaluated separately, by `SeedTally`.
   private func sometimes(_ awaited: [Scenario.Mark]) -> Finding {
     let met = awaited.count { mark in marks.contains { $0.name == mark.name && $0.count > 0 } }
     return Finding(
       name: "sometimes", outcome: .passed,
       detail:
         "\(met) of \(awaited.count) events happened in this run; a verdict needs at least "
-        + "\(HumanFormat.count(UInt64(Sometimes.minSeeds))) seeds"
+        + "\(HumanFormat.count(UInt64(SeedTally.minRunsForRareEvents))) seeds"
     )
   }
 
@@ -145,7 +145,9 @@ struct ExpectationEvaluator {
       case .couldNotRun(let reason): (.inconclusive, "not checked: \(reason)")
       case nil: (.inconclusive, "not checked: the run ended before the settle phase")
       }
-    return Finding(name: "eventually", outcome: outcome, detail: detail)
+    var finding = Finding(name: "eventually", outcome: outcome, detail: detail)
+    finding.symptom = Symptom(finding.name, name: check.shortName)
+    return finding
   }
 
   private func session(_ guarantee: SessionGuarantee) -> Finding {
@@ -337,5 +339,20 @@ extension Scenario.MeasureBound {
     case .duration: HumanFormat.duration(Int64(value))
     case .share: HumanFormat.percent(value)
     }
+  }
+}
+
+extension EventualCheck {
+  /// The program that the command starts, and a hash that tells the command from others.
+  fileprivate var shortName: String {
+    let text =
+      switch command {
+      case .shell(let line): line
+      case .words(let words): words.joined(separator: " ")
+      }
+    var digest = Digest()
+    digest.fold(bytes: Array(text.utf8))
+    let program = text.split(separator: " ").first?.split(separator: "/").last ?? ""
+    return "\(program) \(digest.hexadecimal.prefix(4))"
   }
 }

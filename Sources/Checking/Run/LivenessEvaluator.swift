@@ -39,7 +39,7 @@ struct LivenessEvaluator {
       let detail =
         "at \(HumanFormat.moment(exit.at.nanoseconds)), \(clients.recording.processes[exit.process]) \(exit.detail). "
         + "Without faults, it keeps running"
-      failures.insert(.init(.workerKeepsRunning, detail), at: 0)
+      failures.insert(.init(.workerKeepsRunning, detail, cause: clients.recording.processes[exit.process]), at: 0)
     }
     var reported: Set<String> = []
     let findings = failures.map { finding(for: $0, report, worksWithoutFaults: baseline?.isComplete == true) }
@@ -56,7 +56,7 @@ struct LivenessEvaluator {
     }
     let misconfiguration = failure.hasWorked || worksWithoutFaults ? nil : "it never worked, so check the scenario"
     guard let alternativeCause = failure.alternativeCause ?? unfinishedActionCause ?? misconfiguration else {
-      return Finding(name: failure.check.rawValue, outcome: .violated, detail: failure.detail)
+      return Finding(violated: failure.check.rawValue, detail: failure.detail, cause: failure.cause)
     }
     return Finding(
       name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(alternativeCause))")

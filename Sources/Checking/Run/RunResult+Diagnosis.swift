@@ -141,8 +141,8 @@ private struct NewErrors {
   let clauses: [String]
 
   init(in run: RunResult, comparedWith baseline: RunResult) {
-    let known = Set(Self.errors(in: baseline).map { FailureFingerprint.shape(of: $0.text) })
-    let groups = Dictionary(grouping: Self.errors(in: run)) { FailureFingerprint.shape(of: $0.text) }
+    let known = Set(Self.errors(in: baseline).map { $0.text.withoutNumbers })
+    let groups = Dictionary(grouping: Self.errors(in: run)) { $0.text.withoutNumbers }
     let new = groups.filter { !known.contains($0.key) }.values.sorted {
       ($0[0].at, $0[0].text) < ($1[0].at, $1[0].text)
     }

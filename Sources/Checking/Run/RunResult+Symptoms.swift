@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -8,22 +9,44 @@ extension RunResult {
   private static let minExitsOfCrashLoop = 3
 
   /// The symptoms of the failure, starting with the one that the verdict describes; empty if the run did not fail.
-  /// There are several only if the history has independent anomalies.
+  /// Further ones are independent anomalies of the history, or secondary symptoms from other checks.
   package var symptoms: [Symptom] {
-    if let first = violations.first {
-      let invariant = first.invariant.description
-      guard startedFiles != nil, proof == nil else { return [Symptom(invariant)] }
-      return [Symptom(invariant: invariant, ofProcess: first.detail)]
+    if violations.isEmpty, stop == .stall { return [Symptom("stall")] }
+    var checks = findings.filter { $0.outcome == .violated && ($0.name != "safety" || violations.isEmpty) }
+    // All liveness checks see the same outage.
+    let outage = checks.first(where: \.isAboutOutage)
+    checks.removeAll { $0.isAboutOutage && $0 != outage }
+    var symptoms = violations.first.map { [symptom(of: $0)] } ?? []
+    for check in checks {
+      let isSecondary = !symptoms.isEmpty
+      for var symptom in self.symptoms(of: check) where !symptoms.contains(where: { $0.id == symptom.id }) {
+        symptom.isSecondary = isSecondary
+        if isSecondary { symptom.detail = symptom.detail ?? "failed: \(check.name) violated: \(check.detail)" }
+        symptoms.append(symptom)
+      }
     }
-    if stop == .stall { return [Symptom("stall")] }
-    guard let violated = findings.first(where: { $0.outcome == .violated }) else { return [] }
-    if violated.name == "linearizable", !registerSymptoms.isEmpty { return registerSymptoms }
-    if let proof, violated.detail.hasPrefix(proof.name) { return [Symptom(violated.name, name: proof.name)] }
-    if violated.isAboutLiveness, let exit = loopingExit { return [exit] }
+    return symptoms
+  }
+
+  private func symptom(of violation: Violation) -> Symptom {
+    let invariant = violation.invariant.description
+    // The messages of a workload contain values and counts that change whenever an operation is removed.
+    guard proof == nil else { return Symptom(invariant) }
+    guard startedFiles == nil else { return Symptom(invariant: invariant, ofProcess: violation.detail) }
+    var symptom = Symptom(invariant)
+    symptom.variant = "\(violatorRole): \(violation.detail.withoutNumbers)"
+    return symptom
+  }
+
+  private func symptoms(of check: Finding) -> [Symptom] {
+    if check.name == "linearizable", !registerSymptoms.isEmpty { return registerSymptoms }
+    if let proof, check.detail.hasPrefix(proof.name) { return [Symptom(check.name, name: proof.name)] }
+    if check.isAboutLiveness, let exit = loopingExit { return [exit] }
+    var symptom = check.symptom ?? Symptom(check.name)
     // A failure that also occurs without faults is a different bug.
-    let hadFaults = recording.faults.contains { !$0.occurrences.isEmpty }
-    let needsFaults = violated.isAboutLiveness || ["available", "redundancy"].contains(violated.name)
-    return [Symptom(violated.name, name: needsFaults && !hadFaults ? "without faults" : "")]
+    let needsFaults = check.isAboutLiveness || ["available", "redundancy"].contains(check.name)
+    if needsFaults, recording.faults.allSatisfy(\.occurrences.isEmpty) { symptom.id += "-without-faults" }
+    return [symptom]
   }
 
   /// The symptom of each exit that did not end the run, because `Scenario.allowedExits` lists it.
@@ -54,5 +77,28 @@ extension RunResult {
     let hasSuccess = recording.history.contains { $0.kind == .outcome(.ok) }
     return hasSuccess || recording.history.isEmpty
       ? "a fault or a pinned choice had no effect" : "no operation succeeded"
+  }
+}
+
+extension Finding {
+  fileprivate var isAboutOutage: Bool { isAboutLiveness && name != "eventually" || name == "available" }
+}
+
+extension String {
+  /// The message with `#` in place of each number and hash: `n3 voted in term 12` becomes `n# voted in term #`.
+  var withoutNumbers: String {
+    split(separator: " ").map { word in
+      if word.count >= 8, word.allSatisfy(\.isHexDigit) { return "#" }
+      var shape = ""
+      for character in word {
+        // Decimal points and thousands separators are part of a number.
+        guard character.isNumber || shape.last == "#" && ".,".contains(character) else {
+          shape.append(character)
+          continue
+        }
+        if shape.last != "#" { shape += "#" }
+      }
+      return shape
+    }.joined(separator: " ")
   }
 }

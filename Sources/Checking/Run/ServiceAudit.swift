@@ -173,6 +173,7 @@ struct ServiceAudit {
   /// the whole cluster, one server or one key.
   struct FailureStreak {
     let sentence: String
+    let lastError: String?
     let length: Nanoseconds
     let hasServed: Bool
   }
@@ -197,7 +198,7 @@ struct ServiceAudit {
       let from = HumanFormat.moment(first.invoked.nanoseconds)
       return FailureStreak(
         sentence: "the last \(count) operations \(part.name) failed, starting at \(from), while no fault was active"
-          + lastError(of: [last]),
+          + lastError(of: [last]), lastError: clients.error(of: last),
         length: last.ended - first.invoked, hasServed: part.operations.contains(where: \.isServed))
     }
     // A group is compared with its own past. A key is compared with the others at the same time, because clients may use it

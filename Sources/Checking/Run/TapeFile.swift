@@ -133,7 +133,7 @@ extension Scenario {
   }
 
   /// Returns a hash of a scenario's canonical YAML text and a seed.
-  static func fingerprint(text: [UInt8], seed: UInt64) -> String {
+  package static func fingerprint(text: [UInt8], seed: UInt64) -> String {
     var digest = Digest()
     digest.fold(bytes: text)
     digest.fold(seed)

@@ -6,6 +6,7 @@ import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
+import FaultlineRunner
 import FaultlineScenarios
 import FaultlineSystem
 import FaultlineText
@@ -65,7 +66,7 @@ struct AlertsCommand: AsyncParsableCommand {
     let engine = try RuleEngine(path: rules, shortenedBy: shorten ?? 1) { Interruption.isRequested }
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     for file in files { _ = try rehearsal(of: file) }
-    let runs = PlannedRun.all(files, seed: nil, seeds: seeds)
+    let runs = PlannedRun.all(files, seed: nil, seeds: seeds?.seeds)
     let store = out.map(RunStore.init)
     let runsPerFile = runs.count / files.count
     try store?.prepare()

@@ -73,14 +73,15 @@ struct BranchCommand: ParsableCommand {
     let original = try run.perform(progress: { _ in !Interruption.isRequested })
     try rejectTimes(after: original.end)
     let summary = original.summary()
+    let symptom = original.symptoms.first?.id
     let seedCount = seeds.count
     if format == .text {
-      let heading = BranchText.heading(seedCount: seedCount, isFailure: original.fingerprint != nil)
+      let heading = BranchText.heading(seedCount: seedCount, isFailure: symptom != nil)
       try Terminal.print("\(summary.headline)\n\n\(heading)")
     }
     var points: [BranchPoint] = []
     try run.branch(
-      at: moments(moments ?? (isReal ? 8 : 16), of: original), seeds: seeds, like: original.fingerprint,
+      at: moments(moments ?? (isReal ? 8 : 16), of: original), seeds: seeds, like: symptom,
       jobs: jobs.count,
       shouldContinue: { !Interruption.isRequested },
       onPoint: { point in
@@ -93,7 +94,7 @@ struct BranchCommand: ParsableCommand {
       })
     if Interruption.isRequested { throw ExitCode.interrupted }
     let criticalInterval =
-      original.fingerprint == nil
+      symptom == nil
       ? nil : CriticalInterval(points, until: original.failedAt ?? original.end, original.recording)
     if format == .text, let criticalInterval { try Terminal.print(BranchText.text(criticalInterval)) }
     guard let report else { return }

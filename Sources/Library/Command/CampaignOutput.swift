@@ -78,23 +78,3 @@ struct FindingArguments: ParsableArguments {
       ? files[0].scenario.name : absolutePath(paths[0], in: "").pathParts.last ?? "all"
   }
 }
-
-/// `faultline worker`: a worker process of a campaign.
-struct WorkerCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "worker", abstract: "Perform the jobs of a campaign.", shouldDisplay: false)
-
-  @Argument(help: "The type of the jobs.")
-  var jobs: String
-
-  @Option(help: "Maximum address space in bytes.")
-  var memory: UInt64?
-
-  func run() throws {
-    guard let type = workerJobs.first(where: { $0.name == jobs }) else {
-      throw ValidationError("unknown type of job '\(jobs)'")
-    }
-    FreedMemory.keepForNextRun()
-    try type.serve(memory: memory)
-  }
-}

@@ -40,7 +40,7 @@ extension ReportArguments {
       }
       let report = try HuntReport(results)
       try show(report, in: results.directory)
-      return (report.verdict.exitCode, report.scenarios.allSatisfy { $0.missingTrials ?? 0 == 0 })
+      return (report.verdict.exitCode, true)
     }
     let summary = try results.summary()
     try show(results, summary, tables)
@@ -103,7 +103,7 @@ struct MergeCommand: ParsableCommand {
     commandName: "merge", abstract: "Merge the shards of a campaign.",
     discussion: """
       The shards must come from the same scenarios and version. Those of a sweep must have no seed in common. The exit \
-      code reflects the worst verdict. It is 2 if no run failed but some seeds or crash trials are missing.
+      code reflects the worst verdict. It is 2 if no run failed but some seeds or shards are missing.
       """)
 
   @Argument(help: "The directories of the shards.", completion: .directory)
@@ -127,7 +127,10 @@ struct MergeCommand: ParsableCommand {
     let lock = replace ? nil : try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
     let whole = try ResultSet.merge(directories, into: out, replaces: replace) { Terminal.log("\($0)\n") }
-    if try whole.kind() != .sweep { try HuntReport(whole).write(to: out) }
+    if try whole.kind() != .sweep {
+      try ResultSet.open(out, readOnly: false).noteShards(of: directories.map { try ResultSet.open($0) })
+      try HuntReport(whole).write(to: out)
+    }
     let (code, isComplete) = try output.show(whole, tables.selection)
     if code != 0 { throw ExitCode(code) }
     // A missing shard may contain a failure.

@@ -2,6 +2,7 @@ import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineLanguage
+import FaultlineStrategies
 
 /// The top-level `faultline` command. This module parses arguments and prints results.
 struct RootCommand: AsyncParsableCommand {
@@ -49,9 +50,10 @@ struct RootCommand: AsyncParsableCommand {
       }
       exit(withError: error)
     }
-    // The parent of a twin process has already printed the warnings.
-    if !(command is SecondProcessCommand) { Deprecations.warnAboutKeys() }
+    // The parent of a hidden command has already printed the warnings.
+    if type(of: command).configuration.shouldDisplay { Deprecations.warnAboutKeys() }
     do {
+      if let worker = command as? WorkerCommand { return try worker.serve(workerJobs) }
       if let run = command as? RunCommand, run.campaign.needsStore { return try run.runWithStore() }
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {

@@ -65,6 +65,7 @@ struct ShrinkCommand: ParsableCommand {
     let line = StatusLine(isOn: !quiet)
     var control = Shrinker.Control(jobs: jobs.count) { ContinuousClock.now < searchEnd }
     control.isInterrupted = { Interruption.isRequested }
+    control.usesProcesses = true
     control.onProgress = { line.show("\(describe($0.size)) after \($0.runs) runs; trying \($0.stage)") }
     guard var shrinker = Shrinker(scenario, seed: seed, control) else {
       if Interruption.isRequested { throw ExitCode.interrupted }
@@ -76,7 +77,8 @@ struct ShrinkCommand: ParsableCommand {
     searchEnd = end
     if pin { shrinker.pin() }
     line.clear()
-    let sentence = sentence(of: (try? shrinker.best.diagnosed()) ?? shrinker.best)
+    let outcome = (try? shrinker.result?.diagnosed())?.summary().sentence ?? shrinker.sentence
+    let sentence = "\(scenario.name) \(outcome)".replacing("\u{A0}", with: " ")
     let command = Invocation.command(["run", file])
     let head = summaryLines(shrinker, scenario.name, seed, start.elapsed) + ["", command]
     try OutputFile.prepare(file)
@@ -98,11 +100,6 @@ struct ShrinkCommand: ParsableCommand {
   private func defaultFile(_ scenario: Scenario, _ seed: UInt64) -> String {
     isRun && self.seed == nil
       ? "\(path)/\(RunRecord.smallestName)" : "results/shrunk/\(scenario.name)-\(seed).yaml"
-  }
-
-  /// Returns a one-line description of a run's outcome.
-  private func sentence(of result: RunResult) -> String {
-    "\(result.scenario.name) \(result.summary().sentence)".replacing("\u{A0}", with: " ")
   }
 
   private func summaryLines(_ shrinker: Shrinker, _ name: String, _ seed: UInt64, _ time: Nanoseconds) -> [String] {

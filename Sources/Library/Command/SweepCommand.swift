@@ -71,7 +71,7 @@ extension CampaignArguments {
     var summary = try results.summary()
     summary.isStopped = stop != .complete
     if options.writesReports, stop != .interrupted {
-      try SweepFailureStore(in: options.directory).keep(summary, of: grid, isQuiet: options.isQuiet)
+      try SweepFailureStore(in: options.directory).keep(summary, of: grid, options)
     }
     if slurmTask == nil { try output.show(results, summary, tables) }
     if stop == .interrupted { throw ExitStatus.interrupted }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlinePrimitives
 import FaultlineRun
+import FaultlineRunner
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
@@ -23,6 +24,9 @@ package struct RunCommand: AsyncParsableCommand {
   package enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
 
   enum Artifacts: String, ExpressibleByArgument, CaseIterable { case all, failures, none }
+
+  /// The number of runs up to which passing runs keep their files by default.
+  private static let maxRunsWithFiles = 32
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   package var paths: [String]
@@ -77,57 +81,41 @@ package struct RunCommand: AsyncParsableCommand {
   package mutating func run() async throws {
     settings.texts = try OTelEnvironment().settings() + settings.texts
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
-    let deadline = campaign.deadline
-    var runs = PlannedRun.all(files, seed: seed, seeds: seeds)
-    guard !logging.log || runs.count == 1 else {
-      throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(runs.count), "run"))")
+    var runner = Runner(
+      files, seed: seed, seeds: seeds?.seeds, settings: settings.texts, jobs: campaign.jobs.count,
+      until: campaign.deadline)
+    let count = runner.runs.count
+    guard !logging.log || count == 1 else {
+      throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(count), "run"))")
     }
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    let keep = artifacts ?? (runs.count <= 32 ? .all : .failures)
-    let store = keep == .none ? nil : RunStore(root: out)
-    try store?.prepare()
+    runner.options = options(keeping: artifacts ?? (count <= Self.maxRunsWithFiles ? .all : .failures))
+    runner.failsFast = campaign.failFast
+    runner.log = logging.log ? try logging.printer(for: files[0].scenario) : nil
+    try runner.options.directory.map(RunStore.init)?.prepare()
     if let junit = campaign.output.junit { try OutputFile.prepare(junit) }
     Interruption.listen()
-    var inconclusiveReasons: [String] = []
-    for index in runs.indices where seed == nil && seeds == nil {
-      let checked = try FindingCheck.plan(runs[index], jobs: campaign.jobs.count, isQuiet: campaign.output.quiet)
-      if twice, checked.run.seed != runs[index].seed {
-        inconclusiveReasons.append("\(runs[index].file.path): seed \(checked.run.seed) fails; pass it with --seed")
-      } else {
-        runs[index] = checked.run
-      }
-      if let reason = checked.inconclusiveReason { inconclusiveReasons.append(reason) }
-    }
-    let runner = Runner(
-      command: self, deadline: deadline, knownReasons: inconclusiveReasons, runs: runs,
-      runsPerFile: runs.count / files.count, store: store, keepsPasses: keep == .all,
-      secondProcessDigests: twice ? try DeterminismCheck.runDigests(of: self) : nil,
-      log: logging.log ? try logging.printer(for: runs[0].file.scenario) : nil)
-    try runner.run()
-  }
-}
-
-/// A scenario file and the seed to run it with.
-package struct PlannedRun: Sendable {
-  package let file: ScenarioFile
-  package let seed: UInt64
-
-  package init(file: ScenarioFile, seed: UInt64) {
-    self.file = file
-    self.seed = seed
+    FreedMemory.keepForNextRun()
+    if seed == nil, seeds == nil { try runner.chooseSeedsOfFindings() }
+    if twice { try runner.recordDigests() }
+    let printer = RunPrinter(runner: runner, output: campaign.output, settings: settings.texts)
+    printer.announce()
+    let results = try runner.run(show: printer.show)
+    try printer.finish(results, wasRepeated: twice)
+    guard results.stop != .interrupted else { throw ExitCode.interrupted }
+    if results.verdict != .pass { throw ExitCode(results.verdict.exitCode) }
   }
 
-  /// Returns the command that reproduces this run.
-  package func replay(settings: [String]) -> String {
-    Invocation.command(["run", file.path, "--seed", "\(seed)"] + settings.flatMap { ["--set", $0] })
-  }
-
-  /// Returns one run per file and seed. `seed` or `seeds` overrides the scenarios' own seeds.
-  package static func all(_ files: [ScenarioFile], seed: UInt64?, seeds: SeedRange?) -> [PlannedRun] {
-    files.flatMap { file in
-      (seeds?.seeds ?? (seed ?? file.scenario.seed)...(seed ?? file.scenario.seed)).map {
-        PlannedRun(file: file, seed: $0)
-      }
-    }
+  private func options(keeping artifacts: Artifacts) -> RunOptions {
+    var options = RunOptions(directory: artifacts == .none ? nil : out)
+    options.keepsPasses = artifacts == .all
+    options.rendersReport = !campaign.noReport
+    options.gzips = gzip
+    options.collectsSpans = !noTrace
+    options.collectsMetrics = !noMetrics
+    options.logsCalls = logging.logsCalls
+    options.diagnoses = !noDiagnosis
+    options.isQuiet = campaign.output.quiet
+    return options
   }
 }

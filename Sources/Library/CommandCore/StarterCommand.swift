@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineRunner
 import FaultlineScenarioLanguage
 import Foundation
 
@@ -8,14 +9,18 @@ import Foundation
 /// The launcher script uses this executable until the complete one is needed. Anything that the starter does not
 /// understand goes back to the launcher, so errors and help always come from the complete executable.
 package struct StarterCommand: AsyncParsableCommand {
-  package static let configuration = CommandConfiguration(subcommands: [RunCommand.self, SecondProcessCommand.self])
+  package static let configuration = CommandConfiguration(subcommands: [
+    RunCommand.self, SecondProcessCommand.self, WorkerCommand.self,
+  ])
 
   package init() {}
 
   package static func start() async {
-    guard var command = try? parseAsRoot() as? any AsyncParsableCommand, supports(command) else {
-      returnToLauncher()
+    let parsed = try? parseAsRoot()
+    if let worker = parsed as? WorkerCommand {
+      do { return try worker.serve([RunJob.self, DigestJob.self]) } catch { exit(withError: error) }
     }
+    guard var command = parsed as? any AsyncParsableCommand, supports(command) else { returnToLauncher() }
     if command is RunCommand { Deprecations.warnAboutKeys() }
     do {
       try await command.run()

@@ -95,7 +95,9 @@ extension ClusterSubject {
     let point = HuntPoint(scenario, settings: "")
     var baseline = try FuzzJob.baseline(isGuided: true).perform(at: point)
     var hunt = LibraryHunt(
-      fuzzer: Fuzzer([point], seed: scenario.seed, isGuided: true, baseline: &baseline),
+      fuzzer: Fuzzer(
+        [point], seed: scenario.seed, isGuided: true, budget: Fuzzer.budget(after: baseline.result),
+        baseline: &baseline.record),
       ledger: FindingLedger(scenario: scenario.name, command: "hunt"))
     hunt.ledger.add(TrialRun(number: 0, sentence: "", baseline.record))
     hunt.fuzzer.runsLeft = count
@@ -122,6 +124,6 @@ extension ClusterSubject {
     var shrinker = Shrinker(scenario, seed: scenario.seed, control)
     shrinker?.shrink()
     try Task.checkCancellation()
-    return shrinker.map { Finding(id: $0.best.groupID ?? "", $0.best) }
+    return shrinker?.result.map { Finding(id: $0.groupID ?? "", $0) }
   }
 }

@@ -32,12 +32,10 @@ package struct JUnitXML {
       self.attachment = attachment
     }
 
-    package init(_ summary: RunSummary, attachment: String?) {
+    package init(_ summary: RunSummary, symptom: String?, attachment: String?) {
       seed = summary.seed
       verdict = summary.verdict
-      fingerprint =
-        summary.violations.first?.invariant ?? summary.expectations.first { $0.outcome == .violated }?.name
-        ?? verdict.rawValue
+      fingerprint = symptom ?? verdict.rawValue
       sentence = summary.remark ?? ""
       replay = summary.replay
       wallNS = summary.wallNS

@@ -18,7 +18,7 @@ extension RunSummary {
     case .violation: violationDescription
     case .inconclusive: "is inconclusive: \(inconclusiveReason)"
     case .nondeterminism: nondeterminismDescription
-    case .crashed, .outOfMemory, .hung: verdict.displayName
+    case .crashed, .outOfMemory, .hung: workerEnding ?? verdict.displayName
     }
   }
 

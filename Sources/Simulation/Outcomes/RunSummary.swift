@@ -137,6 +137,8 @@ package struct RunSummary: Hashable, Sendable {
   package var digest = ""
   /// The digest of a second run with the same seed, or nil unless such a run produced a value other than `digest`.
   package var otherDigest: String?
+  /// How the worker process ended, such as `crashed: its process was killed`; nil if the run finished.
+  package var workerEnding: String?
   /// The reason why a run of real processes may be nondeterministic; nil if the run is deterministic.
   package var nondeterminismReason: String?
   /// The host environment; nil unless the nodes are real processes on virtual time.

@@ -20,6 +20,11 @@ package struct Symptom: Hashable, Sendable, Codable {
   package var alternative: String?
   /// A description of this occurrence; nil if the verdict of the run describes it.
   package var detail: String?
+  /// Further circumstances, which are too fragile for an ID, but which shrinking preserves. Without them, a smaller run
+  /// could violate the same check for another reason.
+  package var variant: String?
+  /// Whether an earlier symptom of the run may be the cause of this one, which then is not a finding of its own.
+  package var isSecondary = false
 
   /// Creates the symptom of a check. Words with digits in `message` are ignored, because they are names or values.
   package init(_ check: String, message: String = "") {

@@ -96,6 +96,8 @@ package struct Finding: Hashable, Sendable, Codable {
   /// The evidence that supports the check's outcome. It is nil if the check needs no evidence, or if the check
   /// observes every step of a simulated program.
   package var evidence: CheckEvidence?
+  /// The symptom of a violation; nil if the name of the check says all that is known.
+  package var symptom: Symptom?
 
   private enum CodingKeys: String, CodingKey {
     case name
@@ -107,5 +109,11 @@ package struct Finding: Hashable, Sendable, Codable {
     self.name = name
     self.outcome = outcome
     self.detail = detail
+  }
+
+  /// Creates a violation. The words of `cause` tell it from other violations of the same check.
+  package init(violated name: String, detail: String, cause: String) {
+    self.init(name: name, outcome: .violated, detail: detail)
+    symptom = Symptom(name, message: cause)
   }
 }

@@ -37,3 +37,16 @@ package struct FindingReference: Hashable, Sendable {
     self.seeds = seeds
   }
 }
+
+extension FindingReference {
+  /// The number of other seeds to try if the failure depends on exact timing.
+  private static let seedsOfExactTiming = 50
+
+  /// Whether no other seed failed when the finding was shrunk, so that a pass proves nothing.
+  package var needsExactTiming: Bool { seeds == 0 }
+
+  /// Returns the seeds to try. A rebuild changes the timing of a program, so one pass does not show a fix.
+  package func seeds(from own: UInt64) -> ClosedRange<UInt64> {
+    own...own + min(UInt64(needsExactTiming ? Self.seedsOfExactTiming : seeds), .max - own)
+  }
+}

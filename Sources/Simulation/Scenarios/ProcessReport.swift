@@ -54,7 +54,7 @@ package struct ProcessObservation: Hashable, Sendable {
 }
 
 /// An executable of a node, with the functions that are tracked for coverage.
-package struct ProgramFile: Hashable, Sendable {
+package struct ProgramFile: Hashable, Codable, Sendable {
   package let name: String
   package let functions: [String]
 

@@ -30,7 +30,7 @@ struct BranchTests {
     let own = try run.perform()
     var points: [BranchPoint] = []
     try run.branch(
-      at: moments.map { .zero + $0 }, seeds: seeds, like: own.fingerprint, jobs: 2, shouldContinue: { true },
+      at: moments.map { .zero + $0 }, seeds: seeds, like: own.symptoms.first?.id, jobs: 2, shouldContinue: { true },
       onPoint: { points.append($0) })
     return points
   }
@@ -40,7 +40,7 @@ struct BranchTests {
     let run = Run(try scenario(Self.text), telemetry: .off)
     for seed in UInt64(1)...30 {
       let result = try Run(run.scenario, seed: seed, telemetry: .off).perform()
-      guard result.fingerprint != nil else { continue }
+      guard result.verdict == .violation else { continue }
       let points = try points([.seconds(7), .seconds(13)], seeds: 1...30, seed: seed)
       #expect(points.count == 2)
       #expect(points[0].failures < 20)

@@ -46,7 +46,7 @@ struct GroupExpectationTests {
     #expect(result.findings.map(\.outcome) == [.violated, .violated])
     #expect(result.findings[0].detail.contains("2 of 3 members up and connected (n1 and n3)"))
     #expect(try #require(Self.value(.majorityUnavailability, result)) > 6e9)
-    #expect(result.fingerprint?.description == "available")
+    #expect(result.groupID == "available")
     #expect(try Self.run(Self.scenario(expect, Self.rollingCrashes, pacing: pacing)).verdict == .pass)
   }
 

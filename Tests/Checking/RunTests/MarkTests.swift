@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineRun
@@ -110,19 +111,19 @@ struct SometimesTests {
 
   @Test("With fewer than 1,000 seeds there is no verdict; then a missing event makes it inconclusive")
   func many() throws {
-    var tally = Sometimes(try awaiting())
-    for _ in 1..<1_000 { tally.add(["election_won", "process_crashed"]) }
-    #expect(tally.verdict == nil && tally.missing == ["sync_lost", "split_vote"])
-    tally.add(["split_vote"])
-    #expect(tally.verdict == .inconclusive && tally.missing == ["sync_lost"])
-    tally.add(["sync_lost"])
-    #expect(tally.verdict == .pass && tally.missing.isEmpty)
-  }
-
-  @Test("A scenario without `sometimes` is never inconclusive because of rare events")
-  func nothing() throws {
-    var tally = Sometimes(try scenario(VerdictTests.text("[safety]")))
-    for _ in 0..<2_000 { tally.add([String]()) }
-    #expect(tally.verdict == nil && tally.missing.isEmpty)
+    let expected = try awaiting().expectedMarks.map(\.name)
+    var tally = SeedTally("marks", isRepeated: true)
+    func add(_ marks: String...) {
+      var run = RunSummary(seed: 1, verdict: .pass)
+      run.marks = marks.map { MarkCount(name: $0, count: 1) }
+      tally.add(run, expecting: expected)
+    }
+    for _ in 1..<1_000 { add("election_won", "process_crashed") }
+    #expect([tally].inconclusiveReasons(isComplete: true).isEmpty)
+    #expect(tally.undecidedEvents == ["sync_lost", "split_vote"])
+    add("split_vote")
+    #expect([tally].inconclusiveReasons(isComplete: true) == ["marks: never reached in 1,000\u{A0}runs: sync_lost"])
+    add("sync_lost")
+    #expect([tally].inconclusiveReasons(isComplete: true).isEmpty)
   }
 }

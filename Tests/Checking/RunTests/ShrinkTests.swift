@@ -45,11 +45,11 @@ struct ShrinkTests {
     #expect(shrinker.size.faults == 1)
     #expect(shrinker.size.operations <= 3)
     #expect(shrinker.size.duration < .seconds(20))
-    #expect(shrinker.isSameFailure(shrinker.best))
+    #expect(shrinker.result.map(shrinker.isSameFailure) == true)
     let written = try scenario(ScenarioWriter.brief(shrinker.scenario))
     let again = try Run(written, telemetry: .off).perform()
     #expect(shrinker.isSameFailure(again))
-    #expect(again.digest == shrinker.best.digest)
+    #expect(again.digest == shrinker.result?.digest)
   }
 
   @Test("The result has the final reads that its workload needs, so that it can pass", .slow)
@@ -65,7 +65,7 @@ struct ShrinkTests {
       expect: [{recovers: {within: 20ms}}]
       """)
     shrinker.shrink()
-    #expect(shrinker.isSameFailure(shrinker.best) && shrinker.size.operations <= 4)
+    #expect(shrinker.result.map(shrinker.isSameFailure) == true && shrinker.size.operations <= 4)
     var tolerant = try scenario(ScenarioWriter.brief(shrinker.scenario))
     tolerant.faults = []
     tolerant.expectations = [.safety]
@@ -162,7 +162,7 @@ struct ShrinkTests {
     var shrinker = try shrinker(Self.text, rounds: 12)
     shrinker.shrink()
     #expect(!shrinker.isMinimal)
-    #expect(shrinker.isSameFailure(shrinker.best))
+    #expect(shrinker.result.map(shrinker.isSameFailure) == true)
   }
 
   @Test("A search that is stopped before removing any operation writes no operation list", .slow)

@@ -41,22 +41,6 @@ package struct SweepSummary: Hashable, Sendable {
     }
   }
 
-  package struct Fault: Hashable, Sendable, Encodable {
-    package var name: String
-    package var timed: Bool
-    /// The number of seeds in which the fault had an effect.
-    package var bit: Int
-    package var runs: Int
-  }
-
-  package struct Mark: Hashable, Sendable, Encodable {
-    package var name: String
-    /// The number of runs in which the rare event or assertion was reached.
-    package var seen: Int
-    package var runs: Int
-    package var times: Int
-  }
-
   package struct Point: Hashable, Sendable {
     package var scenario: String
     /// The settings of the grid point, such as `cluster.nodes=5`. Empty if nothing varies.
@@ -69,8 +53,8 @@ package struct SweepSummary: Hashable, Sendable {
     package var events: Int64
     package var figures: [MeasureStatistics] = []
     package var expectations: [Expectation] = []
-    package var faults: [Fault] = []
-    package var marks: [Mark] = []
+    package var faults: [SeedTally.Fault] = []
+    package var marks: [SeedTally.Mark] = []
 
     package var runs: Int { verdicts.values.reduce(0, +) }
     package var failing: Estimate { .share(verdicts.failing, of: runs) }
@@ -128,16 +112,16 @@ package struct SweepSummary: Hashable, Sendable {
     runs == 0 ? nil : .overall(verdicts.filter { $0.value > 0 }.keys, inconclusiveReasons: inconclusiveReasons)
   }
 
-  /// The reasons why the sweep is inconclusive: one message for each random fault that never had an effect, for each
-  /// expected event that never occurred, and for each point without a run.
+  /// The reasons why the sweep is inconclusive, even if each run has passed.
   package var inconclusiveReasons: [String] {
-    idleFaults.map { "\($0): “\($1.name)” had no effect in any of \($1.runs) runs." }
-      + missedMarks.map { "\($0): never reached in \(HumanFormat.count(UInt64($1.runs), "run")): \($1.name)" }
-      + untestedPoints.map { "\($0.scenario)\($0.settings.isEmpty ? "" : " with \($0.settings)"): no run finished" }
-  }
-
-  private var untestedPoints: [Point] {
-    isComplete || runs == 0 || verdicts.failing > 0 ? [] : points.filter { $0.runs == 0 }
+    let requested = Dictionary(grouping: points, by: \.scenario).mapValues { $0.map(\.requested).clampedSum }
+    let tallies = points.map { point in
+      SeedTally(
+        point.scenario + (point.settings.isEmpty ? "" : " with \(point.settings)"),
+        isRepeated: requested[point.scenario] != 1, verdicts: point.verdicts, faults: point.faults,
+        marks: point.marks)
+    }
+    return runs == 0 ? [] : tallies.inconclusiveReasons(isComplete: isComplete)
   }
 
   /// The overall verdict of the sweep. An incomplete sweep without failures is inconclusive.
@@ -171,21 +155,4 @@ package struct SweepSummary: Hashable, Sendable {
 
   /// The exit code for the worst verdict. From worst to best, the codes are 70, 3, 1, 2 and 0.
   package var exitCode: Int32 { worst?.exitCode ?? 2 }
-
-  /// The random faults that had no effect in any run. Only grid points with at least ten runs are considered.
-  package var idleFaults: [(scenario: String, fault: Fault)] {
-    points.flatMap { point in
-      point.faults.filter { !$0.timed && $0.bit == 0 && $0.runs >= 10 }.map { (point.scenario, $0) }
-    }
-  }
-
-  /// The assertions that no run reached, and the expected rare events that occurred in no run. Rare events are
-  /// reported only for grid points with at least 1,000 runs.
-  package var missedMarks: [(scenario: String, mark: Mark)] {
-    points.flatMap { point in
-      point.marks.filter { $0.seen == 0 && ($0.runs >= 1_000 || MarkCount.isProperty($0.name)) }.map {
-        (point.scenario, $0)
-      }
-    }
-  }
 }

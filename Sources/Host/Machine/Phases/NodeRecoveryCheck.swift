@@ -1,3 +1,4 @@
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
@@ -26,13 +27,14 @@ struct NodeRecoveryCheck {
     let limit = context.schedule.limitText
     if !skipped.contains(.jobFinishes), isUnfinishedJob {
       return .init(
-        .jobFinishes, "\(host.name) was still running \(limit) after the heal. Without faults, it finishes")
+        .jobFinishes, "\(host.name) was still running \(limit) after the heal. Without faults, it finishes",
+        cause: host.name)
     }
     // A job that is restarted after each success is down most of the time.
     guard exits.last?.reason != .workDone, let reason = unrecoveredReason else { return nil }
     return .init(
       .serviceRecovers, "\(host.name) had not recovered after \(limit) without a fault: \(reason)",
-      hasWorked: host.lifecycle.serving.contains(host.index))
+      cause: "\(host.name) \(reason)", hasWorked: host.lifecycle.serving.contains(host.index))
   }
 
   private var isUnfinishedJob: Bool {
@@ -72,6 +74,7 @@ struct NodeRecoveryCheck {
       return nil
     }
     return .init(
-      .noCrashLoop, "\(host.name) exited \(crashes) times without a fault. The last time, it \(last.detail)")
+      .noCrashLoop, "\(host.name) exited \(crashes) times without a fault. The last time, it \(last.detail)",
+      cause: Symptom(invariant: "process-runs", ofProcess: last.detail).id)
   }
 }

@@ -137,7 +137,7 @@ struct ProbeQueue {
       "no \(entry.subject.phrase)\(server) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(outcome.error ?? "none")"
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
-    var failure = SettleReport.Failure(.serviceRecovers, detail, hasWorked: hasWorked)
+    var failure = SettleReport.Failure(.serviceRecovers, detail, cause: outcome.error ?? "", hasWorked: hasWorked)
     if ServiceLedger.isLockTaken(operation, outcome) {
       failure.alternativeCause = "a client may still hold the lock"
     }

@@ -95,7 +95,8 @@ final class ReportedVerifier: ServiceVerifier {
       "no \(subject.phrase) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(last.outcome?.error ?? "none")"
     var failure = SettleReport.Failure(
-      .serviceRecovers, hosts[0].secrets.sanitized(detail), hasWorked: ledger[subject].hasWorked)
+      .serviceRecovers, hosts[0].secrets.sanitized(detail),
+      cause: hosts[0].secrets.sanitized(last.outcome?.error ?? ""), hasWorked: ledger[subject].hasWorked)
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)
     let hasDialed = ledger.lastDials[last.client].map { $0 >= context.healedAt } ?? false
@@ -112,7 +113,7 @@ final class ReportedVerifier: ServiceVerifier {
       let detail =
         "the `\(attempt.operation.name)` that \(hosts[attempt.client].name) began at "
         + "\(HumanFormat.moment(attempt.invokedAt.nanoseconds)) never ended"
-      return .init(.serviceRecovers, detail, hasWorked: ledger[.cluster].hasWorked)
+      return .init(.serviceRecovers, detail, cause: "operation hangs", hasWorked: ledger[.cluster].hasWorked)
     }
   }
 }

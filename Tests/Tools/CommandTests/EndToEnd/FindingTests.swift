@@ -148,7 +148,61 @@ struct FindingTests {
       })
     try project.write(scenario + "seed: \(passing)\nfinding: {id: lost-write, seeds: 10}\n", to: "store.yaml")
     let result = try Tool.run(command + ["store.yaml", "--out", "out"], in: project.directory)
-    #expect(result.status == (command.contains("--twice") ? 2 : 1), "\(result.text)")
+    #expect(result.status == 1, "\(result.text)")
+  }
+
+  @Test("Accepting a slow recovery hides neither a server that never recovers nor a lost write")
+  func acceptedOutage() throws {
+    let project = try Project()
+    let scenario = try project.read("store.yaml").replacing("[safety,", with: "[safety, recovers: {within: 1s},")
+    try project.write(
+      scenario.replacing("duration: 3s", with: "duration: 6s\nsettle: {within: 1m}"), to: "store.yaml")
+    try project.build("SLOW_RESTART")
+    try project.accept("recovers-late")
+    #expect(try project.hunt(runs: 8) == (0, ["recovers-late": "accepted"]))
+    try project.build("SLOW_RESTART", "NO_SYNC")
+    #expect(try project.hunt(runs: 12).states["lost-write"] == "new")
+    try project.build("HUNG_RESTART")
+    let hung = try project.hunt(runs: 8)
+    #expect(hung.status == 1 && hung.states.contains { $0.key.contains("recovers-") && $0.value == "new" })
+  }
+
+  @Test("A findings file that cannot be read is an error")
+  func unreadableFile() throws {
+    let project = try Project()
+    try project.build()
+    try FileManager.default.createDirectory(
+      atPath: "\(project.directory)/findings.yaml", withIntermediateDirectories: false)
+    let result = try Tool.run("hunt", "store.yaml", "--runs", "1", in: project.directory)
+    #expect(result.status == 65 && result.errors.contains("findings.yaml: cannot be read"), "\(result.text)")
+  }
+
+  @Test("A hunt waits while another command updates the findings file, and keeps its entries")
+  func concurrentUpdate() throws {
+    let project = try Project()
+    try project.build("NO_SYNC")
+    try project.write("findings: []", to: "findings.yaml")
+    try project.write("findings: [{id: other, scenario: other, status: fixed}]", to: "updated")
+    let script = """
+      exec 9<findings.yaml; flock 9
+      \(Tool.path) hunt store.yaml --runs 1 --no-report --update-findings 9<&- &
+      until grep -q "> FLOCK.* $! " /proc/locks; do kill -0 $! || exit 9; sleep 0.05; done
+      mv updated findings.yaml; exec 9<&-; wait $!
+      """
+    #expect(try Tool.run(["-c", script], in: project.directory, program: "/bin/sh").status == 1)
+    #expect(try project.read("findings.yaml").contains(/id: "other"(?s:.*)id: "lost-write"/))
+  }
+
+  @Test("`crashes` does not pass before it has run all of its trials")
+  func unfinishedCrashes() throws {
+    let project = try Project()
+    try project.build()
+    let command = ["crashes", "store.yaml", "--set=duration=400ms", "--out=out"]
+    #expect(try Tool.run(command + ["--shard=1/2"], in: project.directory).status == 0)
+    let late = try Tool.run(command + ["--for=1ms"], in: project.directory)
+    #expect(late.status == 2 && late.text.contains("trials have a result. Rerun"), "\(late.text)")
+    #expect(try Tool.run("results", "out", in: project.directory).status == 2)
+    #expect(try Tool.run(command, in: project.directory).status == 0)
   }
 
   @Test("A server that is dead for good does not pass because its exit is accepted")

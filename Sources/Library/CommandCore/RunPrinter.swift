@@ -1,0 +1,116 @@
+import FaultlineArtifacts
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineRunner
+import FaultlineSystem
+import FaultlineText
+import Foundation
+
+/// Prints the progress and the results of `run`, and writes its JUnit report.
+struct RunPrinter {
+  let runner: Runner
+  let output: ReportArguments
+  let settings: [String]
+
+  private var runs: [PlannedRun] { runner.runs }
+
+  /// Prints the scenario and seeds up front, so that a run that crashes this process can still be reproduced.
+  func announce() {
+    guard !output.quiet else { return }
+    let seeds = runs.map(\.seed)
+    guard runs.count > 1 else {
+      return Terminal.log("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(seeds[0])\n")
+    }
+    let files = runs.count / runner.runsPerFile
+    let scenarios = files == 1 ? runs[0].file.scenario.name : HumanFormat.count(UInt64(files), "scenario")
+    let range = seeds.min() == seeds.max() ? "seed \(seeds[0])" : "seeds \(seeds.min()!)..\(seeds.max()!)"
+    Terminal.log(
+      "faultline \(Version.current): \(HumanFormat.count(UInt64(runs.count), "run")) of \(scenarios), \(range)\n")
+    if runner.options.directory != nil, !runner.options.keepsPasses {
+      Terminal.log("Files are kept only for runs that do not pass (override with --artifacts all).\n")
+    }
+  }
+
+  /// Prints the JSON summary of the latest run, if requested, and a line once all runs of a scenario are done.
+  func show(_ finished: [FinishedRun]) throws {
+    if output.format == .json, let last = finished.last { try Terminal.write(last.summary.summaryLine()) }
+    let size = runner.runsPerFile
+    guard !output.quiet, runs.count > size, finished.count.isMultiple(of: size) else { return }
+    let (style, width) = format
+    try print(SummaryText.scenarioText(finished.suffix(size).map(\.summary), style: style, width: width))
+  }
+
+  func finish(_ results: Runner.Results, wasRepeated: Bool) throws {
+    let summaries = results.runs.map(\.summary)
+    let reasons = results.inconclusiveReasons
+    let (style, width) = format
+    let isInterrupted = results.stop == .interrupted
+    if !isInterrupted { logNotes(on: results, wasRepeated: wasRepeated) }
+    // The summary of a single run has its own warning.
+    if output.quiet || runs.count > 1 { warnIfNotReproducible(summaries) }
+    if isInterrupted {
+      // Ignore write errors here, so that the interruption is still reported.
+      try? print(SummaryText.failuresText(summaries, style: style, width: width))
+      Terminal.log("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
+    } else if output.quiet {
+      try print(SummaryText.failuresText(summaries, inconclusiveReasons: reasons, style: style, width: width))
+    } else if runs.count > 1, !summaries.isEmpty {
+      try print(SummaryText.sweepText(summaries, inconclusiveReasons: reasons, style: style, width: width))
+    } else {
+      try print(summaries.map { SummaryText.text($0, style: style, width: width) }.joined())
+      try print(reasons.map { "? \($0.sanitized)\n" }.joined())
+    }
+    if let junit = output.junit { try writeJUnit(results, to: junit) }
+  }
+
+  private func logNotes(on results: Runner.Results, wasRepeated: Bool) {
+    if results.runs.count < runs.count {
+      let reason = results.stop == .stopped ? "Stopped at the first failure" : "The time limit is reached"
+      Terminal.log("\(reason), after \(results.runs.count) of \(HumanFormat.count(UInt64(runs.count), "run")).\n")
+    }
+    guard !output.quiet else { return }
+    if wasRepeated, !results.runs.isEmpty, results.runs.allSatisfy({ $0.summary.verdict > .nondeterminism }) {
+      Terminal.log("A rerun in a second process produced the same \(runs.count == 1 ? "digest" : "digests").\n")
+    }
+    for tally in results.tallies where tally.runs > 1 && !tally.undecidedEvents.isEmpty {
+      let minimum = HumanFormat.count(UInt64(SeedTally.minRunsForRareEvents))
+      Terminal.log(
+        "\(tally.subject): not reached in \(HumanFormat.count(UInt64(tally.runs), "run")), too few to evaluate "
+          + "(minimum \(minimum)): \(tally.undecidedEvents.joined(separator: ", "))\n")
+    }
+  }
+
+  /// Warns about each scenario whose runs may not be reproducible, because passing runs are not printed individually.
+  private func warnIfNotReproducible(_ summaries: [RunSummary]) {
+    for (_, summaries) in summaries.grouped(by: \.file) {
+      guard let reason = summaries.lazy.compactMap(\.nondeterminismReason).first else { continue }
+      Terminal.log("warning: \(summaries[0].scenario) may not be reproducible, because \(reason)\n")
+    }
+  }
+
+  private func writeJUnit(_ results: Runner.Results, to path: String) throws {
+    var xml = JUnitXML()
+    for (file, runs) in results.runs.grouped(by: \.summary.file) {
+      let cases = runs.map { run in
+        let files = run.summary.verdict == .pass ? nil : run.summary.artifacts
+        return JUnitXML.Case(
+          run.summary, symptom: run.symptom, attachment: files.map(HTMLReportFile.attachment(in:)))
+      }
+      xml.suite(
+        scenario: runs[0].summary.scenario, settings: settings.joined(separator: ", "), file: file ?? "",
+        cases: cases)
+    }
+    xml.suite(inconclusiveReasons: results.inconclusiveReasons)
+    try OutputFile.write(xml.text.utf8, to: path)
+  }
+
+  /// The text style and width of the stream that `print` writes to.
+  private var format: (style: TerminalStyle, width: Int) {
+    Terminal.format(of: output.format == .text ? STDOUT_FILENO : STDERR_FILENO)
+  }
+
+  /// Writes human-readable text to standard output, or to standard error if the output format is JSON.
+  private func print(_ text: String) throws {
+    if output.format == .text { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
+  }
+}
