@@ -41,8 +41,15 @@ package struct RunOutline: Codable, Sendable {
   /// The indices of the hosts that each fault has hit.
   let targets: [[Int]]
   let sentence: String
+  let clockDrifts: [Int64]
+  private let failedAfterNS: Int64?
+
+  /// The time from the readiness of the cluster until the failure; nil if it is unknown.
+  var failedAfter: Nanoseconds? { failedAfterNS.map { Nanoseconds($0) } }
 
   init(_ result: RunResult) {
+    clockDrifts = result.recording.clockDrifts
+    failedAfterNS = result.failedAt.map { max(.zero, $0 - result.recording.readyAt).count }
     size = Shrinker.Size(result)
     events = result.events
     targets = result.recording.faults.map { $0.occurrences.flatMap { $0.hosts.map(\.index) } }

@@ -32,9 +32,9 @@ extension Shrinker {
 
   /// Ends the run right after the failure.
   mutating func truncateAfterFailure() {
-    guard !isMeasured, let run = details else { return }
+    guard !isMeasured else { return }
     let duration = best.scenario.duration
-    let seen = run.failedAt.map { max(.zero, $0 - run.recording.readyAt) }
+    let seen = best.outline.failedAfter
     // Try fractions of the duration if the failure time is unknown, or lies in the verify phase, which moves with
     // the end of the run.
     let isInVerification = usesRealProcesses && seen ?? .zero >= duration
@@ -95,7 +95,7 @@ extension Shrinker {
   /// are tried.
   mutating func pinRandomizedSettings() {
     let seed = best.scenario.seed
-    guard let drifts = details?.recording.clockDrifts else { return }
+    let drifts = best.outline.clockDrifts
     tryEach(
       [
         { scenario in
