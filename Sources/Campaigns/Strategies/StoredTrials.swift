@@ -230,9 +230,11 @@ extension ResultSet {
 extension HuntReport {
   /// Builds the report of a stored `hunt` or `crashes`.
   package init(_ results: ResultSet) throws {
-    let sets = try results.sets().map(\.set)
+    let failed = try results.notes(FailedBaseline?.self, FailedBaseline.category, of: nil).compactMap(\.self)
+    let sets = try results.sets().map(\.set).filter { set in !failed.contains { $0.scenario == set.scenario } }
+    let tested = try sets.map { try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results) }
     self.init(
       command: try results.kind().rawValue, version: sets.map(\.version).distinct.joined(separator: ", "),
-      scenarios: try sets.map { try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results) })
+      scenarios: tested + failed.map(\.report))
   }
 }

@@ -34,6 +34,22 @@ struct UntestableScenario: ErrorWithExitCode, CustomStringConvertible {
   var code: ExitStatus { ExitStatus(verdict) }
 }
 
+/// An `UntestableScenario` in a store, so that `results` and `merge` do not pass without it.
+struct FailedBaseline: Codable {
+  static let category = "baseline"
+
+  let scenario, path: String
+  let verdict: Verdict
+  let reason: String
+
+  var report: HuntReport.Scenario {
+    var report = HuntReport.Scenario(name: scenario, path: path)
+    report.verdict = verdict
+    report.inconclusiveReasons = [reason]
+    return report
+  }
+}
+
 /// The part that `hunt` and `crashes` share: their store, the findings file, and the report.
 final class TrialCampaign {
   let store: CampaignStore
@@ -42,8 +58,8 @@ final class TrialCampaign {
   let listed: [KnownFinding]
   private let listPath: String
   private let files: [ScenarioFile]
-  /// The reports of the scenarios that have no runs.
-  private var untested: [HuntReport.Scenario] = []
+  /// The names of the scenarios that have no runs.
+  private var untested: [String] = []
 
   var options: CampaignOptions { store.options }
   /// The paths that are not inputs of the programs under test.
@@ -110,14 +126,20 @@ final class TrialCampaign {
   }
 
   /// Returns the result of `prepare`, or nil if the scenario cannot be tested and the campaign has others.
-  func prepare<Search>(_ file: ScenarioFile, _ prepare: () throws -> Search) rethrows -> Search? {
+  func prepare<Search>(_ file: ScenarioFile, _ prepare: () throws -> Search) throws -> Search? {
+    func record(_ baseline: FailedBaseline?) throws {
+      try store.results.store(notes: [(FailedBaseline.category, "", baseline)], of: file.scenario.name)
+    }
     do {
-      return try prepare()
-    } catch let error as UntestableScenario where files.count > 1 {
-      var report = HuntReport.Scenario(name: file.scenario.name, path: file.path)
-      report.verdict = error.verdict
-      report.inconclusiveReasons = [error.description]
-      untested.append(report)
+      let search = try prepare()
+      try record(nil)
+      return search
+    } catch let error as UntestableScenario {
+      try record(
+        FailedBaseline(
+          scenario: file.scenario.name, path: file.path, verdict: error.verdict, reason: error.description))
+      guard files.count > 1 else { throw error }
+      untested.append(file.scenario.name)
       return nil
     }
   }
@@ -164,7 +186,7 @@ final class TrialCampaign {
     let all = try HuntReport(results)
     var report = HuntReport(
       command: all.command, version: all.version,
-      scenarios: all.scenarios.filter { scenarios.contains($0.name) } + untested + orphans)
+      scenarios: all.scenarios.filter { (scenarios + untested).contains($0.name) } + orphans)
     let isRecorded = known.allSatisfy { finding in
       listed.contains { $0.id == finding.id && $0.scenario == finding.scenario && $0.status == finding.status }
     }

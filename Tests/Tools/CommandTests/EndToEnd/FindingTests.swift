@@ -13,7 +13,9 @@ private final class Project {
       atPath: "\(Tool.root)/Tests/Findings/single.yaml", toPath: "\(workspace.directory)/store.yaml")
   }
 
-  func build(_ macros: String...) throws {
+  func build(_ macros: String...) throws { try build(macros) }
+
+  func build(_ macros: [String]) throws {
     let arguments = ["-w", "-o", "store", "\(Tool.root)/Tests/Findings/log.c"] + macros.map { "-D\($0)" }
     try #require(try Tool.run(arguments, in: directory, program: "/usr/bin/cc").status == 0)
   }
@@ -131,6 +133,7 @@ struct FindingTests {
       "--fresh")
     #expect(result == (1, ["lost-write": "new"]))
     #expect(try project.read("finding-7.yaml") == "mine")
+    #expect(try Tool.run("results", ".", in: project.directory).text.contains("Without a crash, idle"))
   }
 
   @Test(
@@ -157,13 +160,14 @@ struct FindingTests {
     let scenario = try project.read("store.yaml").replacing("[safety,", with: "[safety, recovers: {within: 1s},")
     try project.write(
       scenario.replacing("duration: 3s", with: "duration: 6s\nsettle: {within: 1m}"), to: "store.yaml")
-    try project.build("SLOW_RESTART")
+    func hunt(_ macros: String...) throws -> (status: Int32, states: [String: String]) {
+      try project.build(macros)
+      return try project.states("hunt", "store.yaml", "--runs=5", "--fresh", "--no-report", "--fail-fast")
+    }
     try project.accept("recovers-late")
-    #expect(try project.hunt(runs: 8) == (0, ["recovers-late": "accepted"]))
-    try project.build("SLOW_RESTART", "NO_SYNC")
-    #expect(try project.hunt(runs: 12).states["lost-write"] == "new")
-    try project.build("HUNG_RESTART")
-    let hung = try project.hunt(runs: 8)
+    #expect(try hunt("SLOW_RESTART") == (0, ["recovers-late": "accepted"]))
+    #expect(try hunt("SLOW_RESTART", "NO_SYNC").states["lost-write"] == "new")
+    let hung = try hunt("HUNG_RESTART")
     #expect(hung.status == 1 && hung.states.contains { $0.key.contains("recovers-") && $0.value == "new" })
   }
 

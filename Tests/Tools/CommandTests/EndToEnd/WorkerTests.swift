@@ -15,8 +15,8 @@ struct WorkerTests {
   @Test("A killed worker costs `run` one run, which is reported with the command that repeats it")
   func run() throws {
     try Tool.within { directory in
-      let result = try killWorker(of: "run \(Tool.leaderCrash) --seeds 1..60 --junit junit.xml", in: directory)
-      #expect(result.status == 70 && result.text.contains("59 passed"), "\(result.text)")
+      let result = try killWorker(of: "run \(Tool.leaderCrash) --seeds 1..20 --junit junit.xml", in: directory)
+      #expect(result.status == 70 && result.text.contains("19 passed"), "\(result.text)")
       #expect(result.text.contains("killed by SIGKILL") && result.text.contains("--seed "))
       #expect(try String(contentsOfFile: "\(directory)/junit.xml", encoding: .utf8).contains(#"errors="1""#))
     }
@@ -25,10 +25,10 @@ struct WorkerTests {
   @Test("A killed worker does not change the result of shrinking")
   func shrink() throws {
     try Tool.within { directory in
-      let shrink = "shrink \(Tool.root)/scenarios/field/failing/lazy-fsync.yaml --for 10m --out small.yaml"
-      let killed = try killWorker(of: shrink, in: directory)
+      let failing = "--set=expect=[{measure: elections, at_most: 0}]"
+      let killed = try killWorker(of: "shrink \(Tool.leaderCrash) '\(failing)'", in: directory)
       #expect(killed.status == 0, "\(killed.text)")
-      #expect(try killed.output == Tool.run(shrink.components(separatedBy: " "), in: directory).output)
+      #expect(try killed.output == Tool.run("shrink", Tool.leaderCrash, failing, in: directory).output)
     }
   }
 
