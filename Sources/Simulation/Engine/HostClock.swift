@@ -122,8 +122,11 @@ import FaultlinePrimitives
     wallIsPlain = ahead == .zero && slew == 0
   }
 
+  /// The limit on the sum of all steps, in either direction: 100 years. Repeated steps would otherwise overflow.
+  private static var maxOffset: Nanoseconds { .seconds(3_155_760_000) }
+
   mutating func step(_ distance: Nanoseconds) {
-    ahead = ahead + distance
+    ahead = min(max(ahead + distance, .zero - Self.maxOffset), Self.maxOffset)
     wallIsPlain = ahead == .zero && slew == 0
   }
 }

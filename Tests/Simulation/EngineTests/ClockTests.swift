@@ -87,6 +87,20 @@ struct ClockTests {
     #expect(probe.lines.count == 51)
   }
 
+  @Test("Repeated steps move the wall clock by at most 100 years", arguments: [10, -10] as [Int64])
+  func repeatedSteps(years: Int64) {
+    let year: Int64 = 31_557_600
+    let faults = (1...40).map {
+      PlannedFault.once(
+        UInt32($0), at: .milliseconds(Int64($0)), for: .milliseconds(1),
+        .clock(hosts(0), .step(.seconds(year * years))))
+    }
+    var harness = ProbeHarness([Self.clockLog], disk: .immediate, faults: faults)
+    harness.run(for: .milliseconds(100))
+    let ahead = zip(harness[0].walls, harness[0].lines).map { $0 - $1.at }
+    #expect(years > 0 ? ahead.last == .seconds(year * 100) : ahead.last.map { $0 < .zero } == true)
+  }
+
   @Test("A slew moves the wall clock ahead until the fault ends, and the offset remains")
   func slew() {
     let probe = Self.clockLog(.slew(100_000))
