@@ -52,6 +52,8 @@ nav:
           - docs/how-to/clusters.md
           - docs/how-to/heal-real-servers.md
           - docs/how-to/clients.md
+          - docs/how-to/fault-tests.md
+          - docs/how-to/toxiproxy.md
           - docs/how-to/existing-tests.md
           - docs/how-to/your-own-programs.md
           - docs/how-to/your-own-nodes.md

@@ -20,6 +20,12 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "faultline: a Faultline scenario")
 
 
+@pytest.fixture
+def faults():
+    """Stands in for the fixture that exists only in a simulation."""
+    pytest.fail("this test starts faults; run it with `faultline run compose.yaml -- pytest`", pytrace=False)
+
+
 def pytest_ignore_collect(collection_path):
     """Skips Faultline's output directories, which contain copies of scenarios."""
     is_output = collection_path.parent.name == "results" and collection_path.name in ("runs", "hunts", "sweeps")

@@ -21,7 +21,7 @@ extension FinishedRun: Codable {
   private struct Message: Codable {
     let summary: RunSummary
     let measureNames, markNames: [String]
-    let timedFaults: [Bool]
+    let timedFaults, requestedFaults: [Bool]
     let artifacts, otherDigest, workerEnding, symptom: String?
     let lastCommonEvent: UInt64?
   }
@@ -29,7 +29,8 @@ extension FinishedRun: Codable {
   package func encode(to encoder: any Encoder) throws {
     try Message(
       summary: summary, measureNames: summary.measures.map(\.name), markNames: summary.marks.map(\.name),
-      timedFaults: summary.faults.map(\.timed), artifacts: summary.artifacts, otherDigest: summary.otherDigest,
+      timedFaults: summary.faults.map(\.timed), requestedFaults: summary.faults.map(\.isRequested),
+      artifacts: summary.artifacts, otherDigest: summary.otherDigest,
       workerEnding: summary.workerEnding, symptom: symptom, lastCommonEvent: lastCommonEvent
     ).encode(to: encoder)
   }
@@ -43,8 +44,9 @@ extension FinishedRun: Codable {
     self.init(message.summary, symptom: message.symptom)
     summary.measures = ordered(summary.measures, by: message.measureNames)
     summary.marks = ordered(summary.marks, by: message.markNames)
-    for (index, isTimed) in zip(summary.faults.indices, message.timedFaults) {
-      summary.faults[index].timed = isTimed
+    for index in summary.faults.indices {
+      summary.faults[index].timed = message.timedFaults[index]
+      summary.faults[index].isRequested = message.requestedFaults[index]
     }
     summary.artifacts = message.artifacts
     summary.otherDigest = message.otherDigest

@@ -19,8 +19,8 @@ package struct PlannedRun: Sendable {
   }
 
   /// Returns the command that reproduces this run.
-  package func replay(settings: [String]) -> String {
-    Invocation.command(["run", file.path, "--seed", "\(seed)"] + settings.flatMap { ["--set", $0] })
+  package func replay(with arguments: [String]) -> String {
+    Invocation.command(["run", file.path, "--seed", "\(seed)"] + arguments)
   }
 
   /// Returns one run per file and seed. `seed` or `seeds` overrides the scenarios' own seeds.
@@ -57,6 +57,8 @@ package struct Runner {
   package let runsPerFile: Int
   package var options = RunOptions(directory: nil)
   package var failsFast = false
+  /// The arguments that follow the scenario and the seed in the command that reproduces a run.
+  package var replayArguments: [String]
   /// Receives the event log of a single run.
   package var log: (@Sendable ([LogEntry]) -> Void)?
   private let files: [ScenarioFile]
@@ -74,6 +76,7 @@ package struct Runner {
     self.files = files
     self.settings = settings
     self.deadline = deadline
+    replayArguments = settings.flatMap { ["--set", $0] }
     runs = PlannedRun.all(files, seed: seed, seeds: seeds)
     runsPerFile = runs.count / files.count
     limits = WorkerLimits(count: jobs, timeout: Self.timeout)
@@ -171,7 +174,7 @@ package struct Runner {
       guard started < runner.references?.count ?? runner.runs.count else { return nil }
       let run = runner.runs[started]
       var job = RunJob(
-        subject: started / runner.runsPerFile, seed: run.seed, replay: run.replay(settings: runner.settings),
+        subject: started / runner.runsPerFile, seed: run.seed, replay: run.replay(with: runner.replayArguments),
         runner.options)
       job.reference = runner.references?[started]
       started += 1

@@ -37,6 +37,7 @@ package struct RunRow: Hashable, Sendable, Codable {
     // A sweep does not store these fields, so a worker need not send them.
     self.summary.faults = []
     self.summary.incidents = []
+    self.summary.tests = []
     self.summary.violations = []
     self.summary.description = ""
     faults = summary.faults.map(Fault.init)

@@ -61,7 +61,7 @@ struct EvidenceCollector {
   /// case only the processes themselves are monitored.
   private var service: CheckEvidence? {
     let fault = clients.scenario.settle.skipped.contains(.serviceRecovers) ? nil : last(of: faults)
-    guard clients.scenario.workload == nil else {
+    guard clients.scenario.workload?.isSuite ?? true else {
       return evidence(.operations, at: clients.operations.filter(\.isServed).map(\.invoked), after: fault)
     }
     let results = processes?.health.flatMap(\.results) ?? []

@@ -265,7 +265,7 @@ package struct Run: Sendable {
     var result = RunResult(
       scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
-      findings: expected + extraFindings,
+      findings: expected + (processes?.tests?.findings ?? []) + extraFindings,
       explanation: explanation, proof: proof, figures: figures, incidents: incidents, group: group, marks: marks,
       violatorRole: role(ofFirstViolatorIn: simulation),
       nondeterminismReason: processes?.nondeterminismReason,
@@ -283,6 +283,7 @@ package struct Run: Sendable {
       let hadRestart = restarts.contains { $0.from.nanoseconds <= explanation.culprit.end ?? .max }
       result.registerSymptoms = RegisterSymptoms.all(in: evaluation.history, explanation, hadRestart: hadRestart)
     }
+    result.tests = processes?.tests ?? []
     result.completeTelemetry(telemetry, healing, study)
     return result
   }

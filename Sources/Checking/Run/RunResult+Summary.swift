@@ -33,6 +33,7 @@ extension RunResult {
           invariant: "stall", atNS: end.nanoseconds, node: nil,
           detail: "too many events occurred at a single instant of virtual time"))
     }
+    summary.tests = tests
     summary.faults = recording.faults
     summary.incidents = incidents
     summary.group = group

@@ -61,6 +61,7 @@ package struct RunResult: Hashable, Sendable {
   /// A description of the data loss that caused the failure; nil unless `diagnosed(while:)` identified one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
+  var tests: [TestResult] = []
   /// The anomalies of a history that is not linearizable.
   var registerSymptoms: [Symptom] = []
 

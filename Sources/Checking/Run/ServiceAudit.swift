@@ -89,7 +89,7 @@ struct ServiceAudit {
 
   /// The reasons why the cluster's availability could not be determined, one sentence each.
   var inconclusiveReasons: [String] {
-    guard let workload = clients.scenario.workload else { return [] }
+    guard let workload = clients.scenario.workload, !workload.isSuite else { return [] }
     guard operations.contains(where: \.isServed) else {
       return [
         operations.isEmpty ? "no client began an operation" : "no operation succeeded" + lastError(of: operations)

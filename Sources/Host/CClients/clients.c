@@ -35,3 +35,11 @@ const char *const faultline_client_sql = TEXT{
 const char *const faultline_client_zookeeper = TEXT{
 #embed "../Machine/Clients/zookeeper_client.py" suffix(, 0)
 };
+
+const char *const faultline_faults_command = TEXT{
+#embed "../Machine/Clients/faults.sh" suffix(, 0)
+};
+
+const char *const faultline_faults_module = TEXT{
+#embed "../Machine/Clients/faultline_faults.py" suffix(, 0)
+};

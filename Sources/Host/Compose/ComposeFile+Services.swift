@@ -8,7 +8,7 @@ extension ComposeFile {
   /// and all ports are open.
   private static let supportedKeys = """
     image build command entrypoint environment env_file user working_dir hostname container_name volumes tmpfs configs secrets \
-    healthcheck depends_on restart networks links deploy scale profiles labels init expose
+    healthcheck depends_on restart networks links deploy scale profiles labels init expose ports
     """.split(separator: " ").map(String.init)
 
   /// Returns the `server` section for one replica of a service.
@@ -28,7 +28,14 @@ extension ComposeFile {
     ignore(keysOf: field, "", besides: Self.supportedKeys, in: service.name)
     ignore(
       keysOf: field.inner("deploy"), "deploy.", besides: ["replicas", "mode", "restart_policy"], in: service.name)
-    var keys = ["image": try image(of: service, images), "on_exit": try restartPolicy(of: service)]
+    var keys = ["depends_on": try dependencies(of: service), "ports": try publishedPorts(of: service)]
+    try addNames(of: service, replica: replica, to: &keys)
+    if let toxiproxy = try toxiproxy(of: service), images?.inner(service.name) == nil {
+      keys["toxiproxy"] = toxiproxy
+      return Tree(keys, at: location)
+    }
+    keys["image"] = try image(of: service, images)
+    keys["on_exit"] = try restartPolicy(of: service)
     for (own, key) in ["user": "user", "workdir": "working_dir", "hostname": "hostname"] {
       keys[own] = field.given(key)?.value
     }
@@ -39,11 +46,9 @@ extension ComposeFile {
       keys["command"] = Tree(words, at: location)
     }
     keys["environment"] = try environment(of: field)
-    keys["depends_on"] = try dependencies(of: service)
     keys["health"] = try health(of: service)
     if isJob(service), keys.removeValue(forKey: "health") != nil { ignore("healthcheck", in: service.name) }
     if keys["health"] == nil { keys["ready"] = Tree(["any_port_timeout": Tree("20s", at: location)], at: location) }
-    try addNames(of: service, replica: replica, to: &keys)
     try addVolumes(of: service, to: &keys)
     var server = Tree(keys, at: location)
     guard let own = field.inner("x-faultline") else { return server }
@@ -215,7 +220,7 @@ extension ComposeFile {
   }
 
   /// Splits a volume into its source (if any), its target, and `ro` if it is read-only.
-  private func parts(of volume: Field) throws(ScenarioError) -> [String] {
+  func parts(of volume: Field) throws(ScenarioError) -> [String] {
     guard let target = try volume.inner("target")?.text("a path") else {
       let parts = try volume.text("SOURCE:TARGET, or a map with `target`").split(separator: ":").map(String.init)
       return parts.prefix(2) + (parts.count > 2 && parts[2].split(separator: ",").contains("ro") ? ["ro"] : [])
@@ -230,7 +235,7 @@ extension ComposeFile {
 
 /// Accessors for Compose values, most of which have several syntactic forms.
 extension Field {
-  fileprivate func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNull ? nil : $0 } }
+  func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNull ? nil : $0 } }
   fileprivate var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
 
   func texts() throws(ScenarioError) -> [String] { try elements.map(Format<String>.text.read) }
@@ -249,7 +254,7 @@ extension Field {
   }
 
   /// Returns the arguments of a command. A string is split by shell quoting rules, without running a shell.
-  fileprivate func words(_ variables: inout ComposeVariables) throws(ScenarioError) -> [String] {
+  func words(_ variables: inout ComposeVariables) throws(ScenarioError) -> [String] {
     guard case .text(let text, _) = value.content else { return try texts().map(\.asScenarioString) }
     var words: [String] = []
     var word: String?

@@ -184,6 +184,8 @@ struct ComposeFile {
   private func defaults(workload: Field?, hasHealthChecks: Bool) throws(ScenarioError) -> Tree {
     let type = try? workload?.inner("type")?.text("")
     let defaultChecks = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
+    // The tests of a suite may make a service unhealthy on purpose.
+    let hasHealthChecks = hasHealthChecks && type != TestSuite.name
     let expectations =
       defaultChecks.map(ExpectationParameters.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
     let exemptNodes = services.filter(isExemptFromFaults).flatMap(\.nodes)

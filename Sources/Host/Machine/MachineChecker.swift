@@ -152,6 +152,7 @@ package struct MachineChecker: ProgramChecker {
     {
       report.inconclusiveReasons.append(host.secrets.sanitized(reason))
     }
+    report.tests = host?.lifecycle.suite?.results
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host {
       report.unreachedTriggers = host.configuration.triggers.inconclusiveReasons { host.cluster.names[$0.index] }
@@ -182,9 +183,11 @@ package struct MachineChecker: ProgramChecker {
     }
     let phases = system.phases
     let control = system.hosts[0].lifecycle.control
+    let requestedFaults = system.hosts[0].lifecycle.suite?.faults
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
       control.advance(&simulation, system.hosts)
+      requestedFaults?.advance(&simulation, system.hosts)
       let isAtEnd = stop == .reached && simulation.now == simulation.end
       if isAtEnd || stop == .budget && phases.hasNewCompletions { phases.advance(&simulation) }
       guard stop == .budget else { return stop }

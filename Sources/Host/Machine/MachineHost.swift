@@ -69,6 +69,7 @@ final class MachineHost: @unchecked Sendable {
   var orders = ServerOrders()
   var dispensableCalls = DispensableCalls()
   var crashDump = CrashDump()
+  var middlebox = Middlebox()
 
   /// The effects produced in the current step.
   var effects = Effects<MachineProgram>()
@@ -205,8 +206,9 @@ final class MachineHost: @unchecked Sendable {
     virtual?.setDisk(isFull: state.disk.isFull)
     disk?.isFull = state.disk.isFull
     observer.errors = state.callErrors
+    let startsClocks = middlebox.update(to: state.connectionFaults)
     if releases { virtual?.releaseThreads() }
-    return releases || stopsOrStarts
+    return releases || stopsOrStarts || startsClocks
   }
 
   func holdThread() -> Bool { role != nil && virtual?.holdThread() == true }
@@ -240,20 +242,6 @@ final class MachineHost: @unchecked Sendable {
     return takePackets()
   }
 
-  private func takePackets() -> [(message: MachineMessage, to: Endpoint)] {
-    var sent: [(message: MachineMessage, to: Endpoint)] = []
-    for packet in network.stack.transmit() {
-      let hop = network.stack.nextHop(of: packet)
-      let message = MachineMessage.packet(PacketMessage(packet: packet))
-      if let host = cluster.host(at: hop) {
-        sent.append((message, Endpoint(NodeID(UInt32(host)))))
-      } else if SocketAddress.isGroup(hop) {
-        sent += cluster.names.indices.filter { $0 != index }.map { (message, Endpoint(NodeID(UInt32($0)))) }
-      }
-    }
-    return sent
-  }
-
   func takeCalls() -> [String] { virtual?.takeCalls() ?? [] }
 
   // MARK: Steps
@@ -269,6 +257,7 @@ final class MachineHost: @unchecked Sendable {
     wall = context.wallReading
     lifecycle.healing?.recordsTelemetry = context.telemetry
     disk?.clock = clock
+    middlebox.startClocks(at: clock)
     do {
       try take(input, makeRole, &context)
       // Packets that arrive at the same instant wake the processes only once, as with interrupt coalescing.
@@ -308,13 +297,14 @@ final class MachineHost: @unchecked Sendable {
       if image != nil { tasks.append(NameServer()) }
       if isInitial, let time = configuration.syncAt { tasks.append(InitialSync(at: time)) }
       if !isInspectionOnly { tasks += program.listeners(hasServer: new is ServerNode) + lifecycle.tasks(on: self) }
-    case .message(.packet(let message), _): network.stack.receive(message.packet)
+    case .message(.packet(let message), _): receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)
     case .timerFired(Self.timer): schedule.recordTimerFired()
     case .timerFired: wake()
     case .writeCompleted(let token), .writeFailed(let token): finish(token)
     case .request(let request, let operation): try send(operation, request)
+    case .admin(let command as ForgetCommand): forgetConnections(by: command.action)
     case .admin(let command): (command as? ActionCommand).map(perform)
     case .undelivered(.line, _), .connectionClosed, .workDone, .resources: break
     }

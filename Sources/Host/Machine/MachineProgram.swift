@@ -51,7 +51,8 @@ extension Scenario {
     }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
-    let verifier = workload.map { workload -> any ServiceVerifier in
+    let verifier = workload.flatMap { workload -> (any ServiceVerifier)? in
+      guard !workload.isSuite else { return nil }
       guard let generator = requests?.source else { return ReportedVerifier(hosts) }
       return WorkloadVerifier(self, workload, generator, seed: seed, hosts: hosts, routes: routes)
     }
@@ -119,7 +120,9 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
   }
 
   func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {
-    guard hosts[process].history.hasPower, case .packet(let message) = message else { return nil }
+    guard hosts[process].history.hasPower, case .packet(let message) = message,
+      !hosts[process].middlebox.silences(incoming: message.packet)
+    else { return nil }
     return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
   }
 

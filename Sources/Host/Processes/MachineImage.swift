@@ -51,6 +51,8 @@ package struct MachineImage: Hashable, Sendable {
   /// The location of each volume in the `RunVolumes` store, keyed by target path.
   package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
+  /// The contents of additional files below `/dev`, keyed by path. A file that begins with `#!` is executable.
+  package var tools: [String: String] = [:]
 
   /// Creates an image whose programs can resolve the names in `hosts`.
   package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount], privileges: Privileges? = nil) {
@@ -210,6 +212,7 @@ package struct MachineImage: Hashable, Sendable {
       let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionDirectory)/sdk.jsonl"#
       add(VT_FILE, Self.stopFaultsProgram, "#!/bin/sh\n\(line)\n")
     }
+    for (path, text) in tools.sorted(by: { $0.key < $1.key }) { add(VT_FILE, path, text) }
     add(VT_LIBRARY, VT_LIBRARY_PATH)
     for mount in mounts.sorted(by: { $0.machinePath < $1.machinePath })
     where !mounts.contains(where: { mount.machinePath.hasPrefix($0.machinePath + "/") }) {

@@ -14,7 +14,22 @@ package final class MachineNetwork {
   /// The last socket call that failed because of the scenario's configuration, as a phrase that follows "tried to".
   package var failedAttempt: String?
 
+  /// The address to which each port of localhost leads, unless a local program listens on it.
+  package var publishedPorts: [UInt16: SocketAddress] = [:]
+  /// The address that each socket was asked to connect to, if that is a published port.
+  private var requestedPeers: [Int: SocketAddress] = [:]
+
   package init(_ stack: NetworkStack) { self.stack = stack }
+
+  /// Returns the address that a connection to `address` reaches.
+  package func destination(of address: SocketAddress) -> SocketAddress {
+    let isLocalhost =
+      address.ip >> 24 == 127 || [SocketAddress.any, SocketAddress.ipv6Loopback].contains(address.ip)
+    guard isLocalhost, let target = publishedPorts[address.port], stack.listener(on: address.port) == nil else {
+      return address
+    }
+    return target
+  }
 
   /// Executes a socket call and returns its result or a negative `errno`.
   func result(of call: inout vt_socket_call) -> Int64 {
@@ -60,13 +75,20 @@ package final class MachineNetwork {
     case VT_OPEN_STREAM, VT_OPEN_DATAGRAM: result = stack.open(isStream: call.operation == VT_OPEN_STREAM)
     case VT_BIND: try stack.bind(socket, to: SocketAddress(ip: call.ip, port: call.port))
     case VT_LISTEN: try stack.listen(socket, backlog: call.count)
-    case VT_CONNECT: try stack.connect(socket, to: call.address)
+    case VT_CONNECT:
+      let target = call.address.map(destination(of:))
+      requestedPeers[socket] = target == call.address ? nil : call.address
+      try stack.connect(socket, to: target)
     case VT_ACCEPT: (result, call.address) = try stack.accept(socket)
     // SHUT_RD is 0, and SHUT_WR is 1.
     case VT_SHUTDOWN: try stack.shutDown(socket, reading: call.count != 1, writing: call.count != 0)
-    case VT_CLOSE: stack.close(socket)
+    case VT_CLOSE:
+      requestedPeers[socket] = nil
+      stack.close(socket)
     case VT_LOCAL_ADDRESS: call.address = stack.localAddress(of: socket)
-    case VT_PEER_ADDRESS: call.address = try stack.peerAddress(of: socket)
+    case VT_PEER_ADDRESS:
+      let peer = try stack.peerAddress(of: socket)
+      call.address = requestedPeers[socket] ?? peer
     case VT_CONFIGURE: stack.configure(socket, SocketOptions(call.options))
     case VT_TAKE_ERROR: try stack.takeError(of: socket)
     case VT_COUNT_UNREAD: result = stack.unreadBytes(of: socket)

@@ -101,7 +101,8 @@ struct AlertsCommand: AsyncParsableCommand {
     let keep = store.map { store in
       { (result: RunResult, alerts: [FiringAlert]) throws in
         let summary = result.summary(
-          version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
+          version: Version.current, wall: start.elapsed,
+          replay: planned.replay(with: settings.texts.flatMap { ["--set", $0] }))
         let file = RunStore.File(FiringAlert.file, JSONText.document(alerts, .indented))
         let directory = try store.keep(
           result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [file],

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineCommandCore
-import FaultlineScenarioLanguage
 import FaultlineStrategies
 
 /// `faultline sweep`: runs many seeds for every combination of settings, and stores the results in an SQLite file.
@@ -82,7 +81,7 @@ extension CampaignArguments {
 extension RunCommand {
   /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
   func runWithStore() throws {
-    let texts = try OTelEnvironment().settings() + settings.texts
+    let texts = try allSettings()
     let grid = try SweepGrid.read(
       paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }

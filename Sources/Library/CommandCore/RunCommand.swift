@@ -18,6 +18,9 @@ package struct RunCommand: AsyncParsableCommand {
       given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS override the \
       scenarios' sampling and propagation settings.
 
+      `run compose.yaml -- pytest tests` runs a test suite in the simulation. Its tests can start and stop faults. See \
+      docs/how-to/fault-tests.md.
+
       With --resume, --shard or --engine slurm, the results are stored and printed like those of a sweep.
       """)
 
@@ -30,6 +33,11 @@ package struct RunCommand: AsyncParsableCommand {
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   package var paths: [String]
+
+  @Argument(
+    parsing: .postTerminator,
+    help: "A test command, such as `pytest tests`, to run against the scenario's servers in place of its workload.")
+  var tests: [String] = []
 
   @Option(help: "Override the scenario's random seed.")
   package var seed: UInt64?
@@ -78,12 +86,19 @@ package struct RunCommand: AsyncParsableCommand {
       "--twice, --log and --artifacts cannot be combined with --resume, --shard or --engine slurm")
   }
 
+  /// The settings of the environment, of the test command and of `--set`, in the order in which they apply.
+  package func allSettings() throws -> [String] {
+    try OTelEnvironment().settings() + (tests.isEmpty ? [] : SuiteCommand(tests).settings) + settings.texts
+  }
+
   package mutating func run() async throws {
+    let applied = try allSettings()
     settings.texts = try OTelEnvironment().settings() + settings.texts
-    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    let files = try ScenarioFiles.read(paths, settings: applied)
     var runner = Runner(
-      files, seed: seed, seeds: seeds?.seeds, settings: settings.texts, jobs: campaign.jobs.count,
-      until: campaign.deadline)
+      files, seed: seed, seeds: seeds?.seeds, settings: applied, jobs: campaign.jobs.count, until: campaign.deadline
+    )
+    runner.replayArguments = settings.texts.flatMap { ["--set", $0] } + (tests.isEmpty ? [] : ["--"] + tests)
     let count = runner.runs.count
     guard !logging.log || count == 1 else {
       throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(count), "run"))")

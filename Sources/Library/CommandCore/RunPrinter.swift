@@ -91,11 +91,16 @@ struct RunPrinter {
   private func writeJUnit(_ results: Runner.Results, to path: String) throws {
     var xml = JUnitXML()
     for (file, runs) in results.runs.grouped(by: \.summary.file) {
-      let cases = runs.map { run in
-        let files = run.summary.verdict == .pass ? nil : run.summary.artifacts
-        return JUnitXML.Case(
-          run.summary, symptom: run.symptom, attachment: files.map(HTMLReportFile.attachment(in:)))
+      func attachment(_ run: RunSummary) -> String? { run.artifacts.map(HTMLReportFile.attachment(in:)) }
+      let tests = TestSummary.all(in: runs.map(\.summary)).map { $0.junitCase(attachment: attachment($0.run)) }
+      // A run with tests needs a case of its own only if they do not explain its verdict.
+      let unexplained = runs.filter { run in
+        run.summary.tests.isEmpty
+          || run.summary.verdict != .pass && run.symptom?.hasPrefix(Finding.test + "-") != true
       }
+      let cases =
+        tests
+        + unexplained.map { JUnitXML.Case($0.summary, symptom: $0.symptom, attachment: attachment($0.summary)) }
       xml.suite(
         scenario: runs[0].summary.scenario, settings: settings.joined(separator: ", "), file: file ?? "",
         cases: cases)

@@ -47,6 +47,12 @@ package struct NetworkStack: Sendable {
       .map { ($0.header.source, $0.header.destination) }
   }
 
+  /// For each established connection to another host, a packet with its addresses and its ID.
+  package var connectionHeaders: [Packet] {
+    bound.compactMap { sockets[$0].connection }.filter { $0.isSynchronized && !isLocal($0.header.destination.ip) }
+      .map(\.header)
+  }
+
   /// Returns the local address of the TCP listener or unconnected UDP socket on `port`, or nil if there is none.
   package func listener(on port: UInt16) -> SocketAddress? {
     let socket = bound.lazy.map { sockets[$0] }.first {
@@ -136,6 +142,14 @@ package struct NetworkStack: Sendable {
     guard let number = connection(packet.connection, packet.source, packet.destination) else { return }
     let isConnecting = sockets[number].connection?.state == .synSent
     sockets[number].connection?.abort(isConnecting ? .connectionRefused : .connectionReset, &outgoing)
+  }
+
+  /// Resets the connection of an incoming packet at both ends, even if this host has no such connection.
+  package mutating func reject(_ packet: Packet) {
+    guard let number = connection(packet.connection, packet.destination, packet.source) else {
+      return outgoing += [packet.refusal].compactMap(\.self)
+    }
+    sockets[number].connection?.abort(.connectionReset, &outgoing)
   }
 
   private func connection(_ id: UInt64, _ local: SocketAddress, _ remote: SocketAddress) -> Int? {

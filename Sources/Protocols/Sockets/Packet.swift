@@ -63,6 +63,8 @@ package struct Packet: Hashable, Sendable {
     self.connection = connection
   }
 
+  package var isTCP: Bool { kind.rawValue <= Kind.reset.rawValue }
+
   /// The response (TCP reset or ICMP port unreachable) to send if no socket matches this packet, or nil if the
   /// packet is dropped silently.
   package var refusal: Packet? {

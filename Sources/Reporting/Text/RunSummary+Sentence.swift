@@ -55,6 +55,7 @@ extension RunSummary {
       return "failed: no details of the violation were recorded"
     }
     let others = expectations.count { $0.outcome == .violated } - 1
+    if expectation.name == Finding.test { return "failed" + Self.clause(expectation.detail) + Self.more(others) }
     let property = expectation.name == "linearizable" ? "linearizability" : expectation.name
     return "failed: \(property) violated" + Self.clause(expectation.detail) + Self.more(others)
   }
@@ -174,6 +175,9 @@ extension FaultRecord {
     case .serversStarted: HumanFormat.count(count, one: "server started", many: "servers started")
     case .nodesRetired: HumanFormat.count(count, one: "node retired", many: "nodes retired")
     case .actionsFailed: HumanFormat.count(count, one: "action failed", many: "actions failed")
+    case .connectionsForgotten: HumanFormat.count(count, one: "connection forgotten", many: "connections forgotten")
+    case .connectionsCut: HumanFormat.count(count, one: "connection cut", many: "connections cut")
+    case .responsesLost: HumanFormat.count(count, one: "response lost", many: "responses lost")
     case .threadsHeld: HumanFormat.count(count, one: "thread held", many: "threads held")
     case .callsFailed: HumanFormat.count(count, one: "system call failed", many: "system calls failed")
     case .readingsFalsified: HumanFormat.count(count, one: "wrong reading", many: "wrong readings")

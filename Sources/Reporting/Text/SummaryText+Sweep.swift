@@ -14,7 +14,9 @@ extension SummaryText {
   ) -> String {
     var page = TerminalReport(style: style, width: width)
     let scenarios = scenarios(summaries)
-    if scenarios.count == 1 { page.sweepMeasures(summaries, title: scenarios[0].name) }
+    let hasTests = summaries.contains { !$0.tests.isEmpty }
+    if scenarios.count == 1, !hasTests { page.sweepMeasures(summaries, title: scenarios[0].name) }
+    for scenario in scenarios { page.tests(of: scenario.runs) }
     page.failures(summaries, inconclusiveReasons, listed: listed)
     page.sweepVerdict(summaries, scenarios, isInconclusive: !inconclusiveReasons.isEmpty)
     return page.terminal.text

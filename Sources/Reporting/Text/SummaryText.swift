@@ -9,6 +9,7 @@ package enum SummaryText {
   package static func text(_ summary: RunSummary, style: TerminalStyle, width: Int) -> String {
     var page = TerminalReport(style: style, width: width)
     page.verdict(summary)
+    page.tests(of: [summary])
     page.expectations(summary)
     page.service(summary)
     page.traffic(summary)
@@ -72,7 +73,7 @@ package struct TerminalReport {
     terminal.gap()
     let longest = summary.expectations.map { TerminalText.columns(TerminalText.sanitized($0.name)) }.max()!
     let names = min(longest, terminal.width / 2 - 6)
-    for expectation in summary.expectations {
+    for expectation in summary.expectations where expectation.name != Finding.test {
       let mark = expectation.outcome.verdict.mark
       let name = TerminalText.sanitized(expectation.name)
       let tone: Tone = expectation.outcome == .passed ? .plain : .strong
@@ -179,7 +180,7 @@ package struct TerminalReport {
     for fault in summary.faults {
       let idle = !fault.hadEffect || fault.wasIneffective
       // A random fault without an effect is normal in a single run.
-      let tone: Tone = idle ? (fault.timed ? .warning : .faint) : .plain
+      let tone: Tone = idle ? (fault.wasIneffective ? .warning : .faint) : .plain
       let times = fault.occurrences.count
       let often = fault.timed || times == 0 ? "" : " \(times)×"
       item(

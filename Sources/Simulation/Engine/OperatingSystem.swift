@@ -49,6 +49,8 @@ package enum SystemNotification: Hashable, Sendable {
   /// The trigger of the given fault occurrence fired.
   case reached(UInt32)
   case callFailed
+  /// A fault on connections has had an effect.
+  case effect(FaultRecord.Effect, of: FaultAction)
   /// The program encountered corruption caused by the fault with the given index.
   case damaged(by: Int)
   /// A command issued by an operator action finished. The integer identifies the action's fault occurrence.

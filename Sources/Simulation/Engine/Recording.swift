@@ -77,7 +77,7 @@ import FaultlineTelemetry
       processesKilled, commandsGiven, clocksRead, syncedRecordsLost, recordsSpared, disksSpared, readingsFalsified,
       changesLost, threadsHeld, callsFailed, hostsStopped, serversStopped, serversKilled, serversStarted,
       nodesRetired,
-      actionsFailed
+      actionsFailed, connectionsForgotten, connectionsCut, responsesLost
 
     @usableFromInline package var name: StaticText {
       switch self {
@@ -119,6 +119,9 @@ import FaultlineTelemetry
       case .serversStarted: "servers_started"
       case .nodesRetired: "nodes_retired"
       case .actionsFailed: "actions_failed"
+      case .connectionsForgotten: "connections_forgotten"
+      case .connectionsCut: "connections_cut"
+      case .responsesLost: "responses_lost"
       case .threadsHeld: "threads_held"
       case .callsFailed: "calls_failed"
       }
@@ -182,6 +185,8 @@ import FaultlineTelemetry
   @usableFromInline package var name: String
   /// Whether the fault is scheduled once, at a fixed time. Such a fault must have an effect in every run.
   @usableFromInline package var timed: Bool
+  /// Whether a test started the fault. The test decides whether the fault must have an effect.
+  package var isRequested = false
   @usableFromInline package var occurrences: [Occurrence] = []
   /// The number of times that the fault was skipped because no matching target was found in time.
   @usableFromInline package var withoutTarget: UInt64 = 0
@@ -201,7 +206,9 @@ import FaultlineTelemetry
 
   /// Whether this is a one-time fault that did not take full effect, which makes the run inconclusive. Either the
   /// fault had no observable effect, or `DiskBudget` blocked it on at least one disk.
-  package var wasIneffective: Bool { timed && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0) }
+  package var wasIneffective: Bool {
+    timed && !isRequested && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0)
+  }
 }
 
 /// The results of a run, from which reports and output files are generated.

@@ -9,7 +9,8 @@ extension RunSummary: Codable {
     case virtualNS = "virtual_ns"
     case readyNS = "ready_ns"
     case wallNS = "wall_ns"
-    case events, messages, operations, expectations, violations, faults, incidents, group, measures, marks, replay,
+    case events, messages, operations, expectations, violations, tests, faults, incidents, group, measures, marks,
+      replay,
       file,
       artifacts
   }
@@ -32,6 +33,7 @@ extension RunSummary: Codable {
     try json.encode(operations, forKey: .operations)
     try json.encode(expectations, forKey: .expectations)
     try json.encode(violations, forKey: .violations)
+    if !tests.isEmpty { try json.encode(tests, forKey: .tests) }
     try json.encode(faults.map(StoredFault.init), forKey: .faults)
     if !incidents.isEmpty { try json.encode(incidents, forKey: .incidents) }
     try json.encodeIfPresent(group, forKey: .group)
@@ -78,6 +80,7 @@ extension RunSummary: Codable {
     try read(.expectations, into: &expectations)
     try read(.violations, into: &violations)
     faults = try json.decodeIfPresent([StoredFault].self, forKey: .faults)?.map(\.record) ?? []
+    try read(.tests, into: &tests)
     try read(.incidents, into: &incidents)
     try read(.group, into: &group)
     measures = try json.decodeIfPresent(ByName<Measure>.self, forKey: .measures)?.elements ?? []

@@ -160,6 +160,8 @@ package struct RunSummary: Hashable, Sendable {
   package var operations = Operations()
   package var expectations: [Finding] = []
   package var violations: [Violation] = []
+  /// The tests of the workload `suite`, in the order in which they began.
+  package var tests: [TestResult] = []
   package var faults: [FaultRecord] = []
   /// The incidents in order of diagnosis; empty if no node has a control loop.
   package var incidents: [Incident] = []

@@ -88,6 +88,9 @@ package struct Finding: Hashable, Sendable, Codable {
   /// fault.
   package static let liveness = "liveness"
 
+  /// The name of the finding for each failed test of a suite.
+  package static let test = "test"
+
   /// The expectation's key in a scenario's `expect`, such as `safety`, `recovers` or `leader_changes`.
   package var name: String
   package var outcome: Outcome

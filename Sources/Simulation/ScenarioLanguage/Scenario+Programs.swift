@@ -104,7 +104,12 @@ extension ProgramSettings {
   /// Reads the program's section of `cluster`.
   static func read(_ cluster: FieldReader, nodes: [String]) throws(ScenarioError) -> Scenario.ProgramChoice {
     let keys = keys(nodes)
-    let field = cluster.optional(section)
+    // Default paths are relative to the section. It belongs to the scenario's file even if `--set` has added it.
+    let field = cluster.optional(section).map { field in
+      guard field.value.location.file == Tree.settingSource, field.entries != nil else { return field }
+      let value = Tree(location: cluster.location, content: field.value.content)
+      return Field(name: field.name, keyLocation: field.keyLocation, value: value)
+    }
     let settings = try field.map { field throws(ScenarioError) in try keys.read(field) } ?? keys.standard
     try settings.check(field, cluster.location, nodes: nodes.count)
     return Scenario.ProgramChoice(settings)

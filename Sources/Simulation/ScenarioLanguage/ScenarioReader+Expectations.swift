@@ -287,7 +287,8 @@ extension Scenario.Expectation {
     switch self {
     case .linearizable: workload.model != nil
     case .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: workload is Register
-    case .isolation: !workload.isGenerated || workload is RandomTransactions || workload is LongFork
+    case .isolation:
+      workload.name == Register.reported.name || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
     case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .eventually, .sometimes: true
     }

@@ -19,6 +19,24 @@ extension ScenarioReader {
     return try fault(field, FaultParameters.once(context.hosts), context, position: 1)
   }
 
+  /// Reads a fault that a test starts, such as `{crash: db}`. It begins at time zero, and lasts until the test ends it.
+  package static func requestedFault(text: String, in scenario: Scenario) throws(ScenarioError) -> PlannedFault {
+    let location = FileLocation(file: "<request>")
+    guard var tree = try YAMLTree.read(text: text, file: location.file), case .map(let entries) = tree.content
+    else {
+      throw ScenarioError(at: location, "found \(quoted(text)); expected a fault, such as {crash: db}")
+    }
+    if let timing = entries.first(where: { ["at", "every", "between", "one_of", "id"].contains($0.key) }) {
+      throw ScenarioError(at: timing.location, "a test starts one fault at once; remove '\(timing.key)'")
+    }
+    try tree.set("at", to: "0s")
+    let limited = faultContext(of: scenario)
+    let span = FaultSpan(duration: Units.maxDuration, healAt: .zero + Units.maxDuration)
+    let context = FaultContext(hosts: limited.hosts, links: limited.links, resources: limited.resources, span: span)
+    let field = Field(name: "fault", keyLocation: tree.location, value: tree)
+    return try fault(field, FaultParameters.once(context.hosts), context, position: 1)
+  }
+
   /// A cache of parsed faults, which most points of a sweep share.
   struct FaultCache {
     fileprivate static let limit = 32

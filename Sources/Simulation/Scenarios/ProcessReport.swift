@@ -137,6 +137,8 @@ package struct ProcessReport: Sendable {
   /// The assertions that the programs must reach, each with the number of times it was satisfied.
   package var properties: [MarkCount] = []
   package var health: [HealthRecord] = []
+  /// Nil unless the run has begun a test suite.
+  package var tests: [TestResult]?
   package var exported = ExportedTelemetry()
   /// The packet capture in pcap format; empty unless enabled by `TelemetryPlan.capturesPackets`.
   package var capture: [UInt8] = []

@@ -135,7 +135,7 @@ package struct Scenario: Hashable, Sendable {
 
   /// The interval in which operations are invoked; nil if there are no operations.
   package var operationWindow: Range<Instant>? {
-    if let workload { return workload.start..<workload.stop }
+    if let workload { return workload.isSuite ? nil : workload.start..<workload.stop }
     return cluster.program.settings.requestWindow(in: duration)
   }
 
@@ -211,6 +211,7 @@ package struct Scenario: Hashable, Sendable {
     }
 
     package var isGenerated: Bool { operations.base.isGenerated }
+    package var isSuite: Bool { operations.base is TestSuite }
 
     /// If the workload requires final reads, spreads them over the first half of the period between their start and
     /// `end`.

@@ -27,3 +27,14 @@ package struct TestRuns: Workload {
     return .passed("the test passed \(HumanFormat.count(UInt64(history.calls.count(where: \.isOK)), "time"))")
   }
 }
+
+/// One client runs a test suite once. The tests start faults themselves, and have results instead of a history.
+package struct TestSuite: Workload {
+  package static let name = "suite"
+
+  package var name: String { Self.name }
+  package var functions: [Function] { [] }
+
+  package func operation(number: UInt64, choices: Choices) -> Operation { Operation(.test) }
+  package func check(_ history: History) -> WorkloadVerdict { .passed("") }
+}

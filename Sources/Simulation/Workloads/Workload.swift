@@ -54,7 +54,7 @@ extension AnyWorkload {
     Register(), Register.maelstrom, Register.reported, Echo(), UniqueIDs(), Broadcast(), GrowingSet(),
     Counter.strict, Counter.growing, Counter.signed, Log(), RandomTransactions.lists, RandomTransactions.registers,
     LongFork(),
-    Bank(), FullSet(), Queue.exact, Queue.total, Lock.plain, Lock.fenced, Watch(), TestRuns(),
+    Bank(), FullSet(), Queue.exact, Queue.total, Lock.plain, Lock.fenced, Watch(), TestRuns(), TestSuite(),
   ]
 }
 
@@ -78,7 +78,7 @@ extension Workload {
     (model as? Linearizability.Model).map { .store($0) } ?? .functions(functions + otherFunctions)
   }
   /// Whether the simulator generates and schedules the operations. If false, the clients choose their own.
-  package var isGenerated: Bool { name != Register.reported.name }
+  package var isGenerated: Bool { name != Register.reported.name && name != TestSuite.name }
 
   package var erasedKeys: [Key<AnyWorkload>] { keys.map { $0.within(\AnyWorkload[or: self]) } }
   package var erasedSimplifications: [(inout AnyWorkload) -> Void] {

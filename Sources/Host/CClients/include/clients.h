@@ -10,5 +10,7 @@ extern const char *const faultline_client_nats;
 extern const char *const faultline_client_redis;
 extern const char *const faultline_client_sql;
 extern const char *const faultline_client_zookeeper;
+extern const char *const faultline_faults_command;
+extern const char *const faultline_faults_module;
 
 #endif

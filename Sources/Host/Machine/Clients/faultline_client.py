@@ -276,6 +276,7 @@ def fork_worker():
 def serve(kind):
     """Reads operations from standard input, runs them on instances of the class `kind`, and prints the outcomes."""
     options = json.loads(os.environ["FAULTLINE_OPTIONS"])
+    keeps_clients = "FAULTLINE_KEEP_CLIENTS" in os.environ
     clients = {}
 
     def client_of(server):
@@ -325,7 +326,7 @@ def serve(kind):
                 outcome["type"] = "malformed"
             elif is_parse_error(error) and not has_failed:
                 raise
-            if client and not (isinstance(error, Conflict) and rolls_back(client)):
+            if client and not (isinstance(error, Conflict) and rolls_back(client)) and not keeps_clients:
                 disconnect(operation["server"])
                 outcome["replaced"] = True
         if timeout:

@@ -33,6 +33,7 @@ extension ServerSettings: PolicySettings {
   /// Returns false for a node that only runs the control loop.
   func hasServer(_ node: Int) -> Bool {
     let own = program(of: node)
+    guard own.toxiproxy == nil else { return false }
     return nodes[node] != healing?.node || candidates.contains(node) || own.command != program.command
       || own.container.source != program.container.source
   }

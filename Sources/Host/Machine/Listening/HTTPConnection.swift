@@ -23,6 +23,8 @@ struct HTTPConnection {
 
   init(_ socket: Int) { self.socket = socket }
 
+  var hasUnsentBytes: Bool { !unsent.isEmpty }
+
   mutating func send(_ start: String, _ headers: [String], body: String = "") {
     unsent += (([start] + headers + ["", body]).joined(separator: "\r\n")).utf8
   }
@@ -81,7 +83,7 @@ struct HTTPConnection {
 
 extension NetworkStack {
   /// Opens a socket on which the simulator accepts connections from programs.
-  mutating func openListener(at address: SocketAddress) throws -> Int {
+  mutating func openListener(at address: SocketAddress) throws(SocketError) -> Int {
     var options = SocketOptions()
     options.reusesAddress = true
     options.acceptsIPv6 = true

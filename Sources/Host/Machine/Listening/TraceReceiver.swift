@@ -15,9 +15,8 @@ final class TraceReceiver: HostTask {
     "OTEL_BSP_SCHEDULE_DELAY": "200",
   ]
 
-  private var listener: Int?
-  private var connections: [HTTPConnection] = []
-  var deadline: Instant { listener == nil ? .zero : .never }
+  private let server = HTTPServer(ip: SocketAddress.any, port: port)
+  var deadline: Instant { server.deadline }
 
   /// Returns the `traceparent` header value for an operation (W3C Trace Context, section 3.2).
   static func context(of request: RequestID) -> String {
@@ -27,46 +26,34 @@ final class TraceReceiver: HostTask {
   }
 
   func advance(on host: MachineHost) throws -> Bool {
-    let socket =
-      try listener ?? host.network.stack.openListener(at: SocketAddress(ip: SocketAddress.any, port: Self.port))
-    listener = socket
-    while let (new, _) = try? host.network.stack.accept(socket) { connections.append(HTTPConnection(new)) }
-    for index in connections.indices.reversed() {
-      while let request = connections[index].exchange(on: &host.network.stack) {
-        respond(request, over: &connections[index], on: host)
-      }
-      if connections[index].isAtEnd { host.network.stack.close(connections.remove(at: index).socket) }
-    }
+    try server.poll(on: host) { respond(to: $0, on: host) }
     return true
   }
 
-  private func respond(
-    _ request: HTTPConnection.Message, over connection: inout HTTPConnection, on host: MachineHost
-  ) {
+  private func respond(to exchange: HTTPExchange, on host: MachineHost) {
+    let request = exchange.request
     let isJSON = request.headers["content-type"]?.hasPrefix("application/json") ?? false
-    var status = "200 OK"
+    var status = HTTPExchange.Status.ok
     if request.start.hasPrefix("POST /v1/traces") {
       // Normalize both encodings to the same JSON, dropping unknown fields.
       let bytes =
         isJSON
-        ? Value(line: String(decoding: request.body, as: UTF8.self)).map(OTLPMessage.traces.encode) : request.body
+        ? Value(line: exchange.text).map(OTLPMessage.traces.encode) : request.body
       if let decoded = bytes.flatMap({ OTLPMessage.traces.decode($0[...]) }) {
         host.stepObservations.spans += decoded["resourceSpans"]?.elements ?? []
       } else {
-        status = "400 Bad Request"
+        status = .badRequest
       }
     } else if !request.start.hasPrefix("POST /v1/") {
-      status = "404 Not Found"
+      status = .notFound
     }
-    if status != "200 OK" {
+    if status != .ok {
       host.stepObservations.parseErrors.append(
         "sent '\(request.start.prefix(80))' to its trace receiver; expected OTLP/HTTP in protobuf or JSON")
     }
     let (type, body) = isJSON ? ("application/json", "{}") : ("application/x-protobuf", "")
-    connection.send("HTTP/1.1 \(status)", ["Content-Type: \(type)", "Content-Length: \(body.count)"], body: body)
+    exchange.respond(status, body, type: type)
   }
 
-  func end(on host: MachineHost) {
-    for socket in connections.map(\.socket) + (listener.map { [$0] } ?? []) { host.network.stack.close(socket) }
-  }
+  func end(on host: MachineHost) { server.close(on: host) }
 }

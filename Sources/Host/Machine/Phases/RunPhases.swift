@@ -82,6 +82,7 @@ final class RunPhases {
   private func nextPhase(_ simulation: inout MachineSimulation) -> Phase? {
     switch phase {
     case .faults:
+      guard lifecycle.suite?.isOver ?? true else { return nil }
       begunAt = simulation.now
       simulation.stopInjectingFaults()
       lifecycle.template?.stopDrivers()
@@ -152,7 +153,7 @@ final class RunPhases {
   private func beginSettling(_ simulation: inout MachineSimulation, healedAt: Instant) -> SettleContext {
     let exits = simulation.checker.processes?.exits ?? []
     let present = (simulation.healedCore ?? Array(scenario.cluster.nodes.indices)).filter {
-      !lifecycle.absent.contains($0)
+      !lifecycle.absent.contains($0) && !lifecycle.proxies.mayCutOffNodes
     }
     // A server may legitimately refuse to start with damaged files.
     let refusing = present.filter { node in

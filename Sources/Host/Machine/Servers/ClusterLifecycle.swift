@@ -34,6 +34,8 @@ final class ClusterLifecycle {
   let control = NodeControl()
   private(set) var membership: TrueMembership?
   var healing: HealingRun?
+  var suite: SuiteRun?
+  var proxies = ProxyUse()
   private var limit = Nanoseconds.zero
   private(set) var template: TemplateRun?
   /// The `depends_on` conditions of each node that has not started yet.
@@ -168,7 +170,7 @@ final class ClusterLifecycle {
       hosts.indices.dropFirst(whole.nodes.count).map { .wakes($0) } + [.clusterIsReady]
     // Wake the hosts so that they start scraping metrics and recording crash points.
     current.observer.notifications += present(in: whole).map { .wakes($0) }
-    for index in whole.nodes { host(index).observer.awaitsCluster = false }
+    for index in hosts.indices { host(index).observer.awaitsCluster = false }
   }
 
   /// Returns the first dependency that prevents `node` from starting.

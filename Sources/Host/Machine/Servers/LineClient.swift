@@ -28,6 +28,8 @@ final class LineClient: HostRole {
   private var process: (any HostedProcess)?
   private var starts: UInt64 = 0
   private var current: PendingCall?
+  /// Whether a kept program is still busy with an operation that has timed out.
+  private var owesResponse = false
   private var waiting: ArraySlice<PendingCall> = []
 
   init(_ settings: ClientSetup, _ plan: Scenario.WorkloadPlan) {
@@ -50,7 +52,7 @@ final class LineClient: HostRole {
   }
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
-    if probe?.reconnects == true {
+    if probe?.reconnects == true, !settings.client.isKept {
       // A built-in client reconnects on request. Only a restart is certain to close the connections of any other program.
       if settings.client.builtIn == nil { process = nil }
       // A lock is lost with the connection, as after a timeout.
@@ -65,15 +67,18 @@ final class LineClient: HostRole {
     if starts == 0 { try start(on: host) }
     try takeOutput(on: host)
     if current?.deadline ?? .never <= host.clock {
-      try host.log("(killed at the timeout)")
-      process = nil
-      noteReplacement(on: host)
+      owesResponse = settings.client.isKept
+      try host.log(owesResponse ? "(timed out)" : "(killed at the timeout)")
+      if !owesResponse {
+        process = nil
+        noteReplacement(on: host)
+      }
       end(with: .unknown("timeout"), on: host)
     }
     while let first = waiting.first, first.deadline <= host.clock {
       host.effects.append(.reply(waiting.removeFirst().request, .failed("the client was busy until the timeout")))
     }
-    guard current == nil, let next = waiting.popFirst() else { return }
+    guard current == nil, !owesResponse, let next = waiting.popFirst() else { return }
     try send(next, on: host)
   }
 
@@ -90,6 +95,7 @@ final class LineClient: HostRole {
     program.environment["PYTHONPATH"] = searchPath.compactMap(\.self).joined(separator: ":")
     program.environment["FAULTLINE_SERVER"] = program.environment["FAULTLINE_SERVER"] ?? first ?? server(on: host)
     program.environment["FAULTLINE_OPTIONS"] = Value.map(settings.client.options.mapValues(Value.text)).json
+    if settings.client.isKept { program.environment["FAULTLINE_KEEP_CLIENTS"] = "1" }
     if starts == 0 { try host.disk?.create("faultline_client.py", BuiltInClient.library) }
     if let builtIn = settings.client.builtIn {
       if starts == 0 { try host.disk?.create("client.py", builtIn.source) }
@@ -131,6 +137,7 @@ final class LineClient: HostRole {
     guard let process else { return }
     try host.readClient(process) { message in
       if message.hasReconnected { noteReplacement(on: host) }
+      guard !exchange(&owesResponse, with: false) else { return }
       guard let current else { throw message.unexpected("one line for each operation") }
       var operation = current.operation
       operation.server = current.server

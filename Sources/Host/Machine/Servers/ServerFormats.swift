@@ -69,3 +69,17 @@ extension Format<[String]> {
     return path
   }
 }
+
+extension Format<[ServerSettings.PublishedPort]> {
+  static let publishedPorts = Format(
+    read: { field throws(ScenarioError) in
+      try field.list("a list of ports").map { element throws(ScenarioError) in
+        let expected = "two ports, such as \"8080:80\""
+        let ports = try element.text(expected).split(separator: ":").map { UInt16($0) ?? 0 }
+        guard ports.count == 2, !ports.contains(0) else { throw element.mismatch(expected: expected) }
+        return ServerSettings.PublishedPort(published: ports[0], target: ports[1])
+      }
+    },
+    write: { CanonicalYAML.list($0.map { CanonicalYAML.quoted("\($0.published):\($0.target)") }) },
+    schema: ["type": "array", "items": ["type": "string"]])
+}

@@ -94,6 +94,11 @@ extension ServerSettings.Program {
       Key(
         "control_port", \.controlPort, .integer(1...65_535),
         "The port on localhost through which the node's programs can start, stop and wipe other nodes.")
+      Key(
+        "ports", \.ports, .publishedPorts,
+        "The ports on the clients' `localhost` that lead to this node, such as `[\"8080:80\"]`.")
+      Key("toxiproxy", \.toxiproxy, ToxiproxySettings.keys.format, ToxiproxySettings.keys.explanation)
+        .listing(ToxiproxySettings.keys).page("how-to/toxiproxy.md")
       clientKey(nodes)
     }
   }
@@ -287,7 +292,18 @@ extension ServerSettings.Client {
         "A long-running client program that reads operations and writes their outcomes as JSON lines. "
           + "With the workload `own`, it chooses its operations and writes their history."
       ).page("how-to/clients.md")
+      Key(
+        "keep", \.isKept, .flag,
+        "Whether the program of `command` and its client objects are kept after errors and timeouts. Set this to "
+          + "test whether a client library recovers."
+      ).written { $0.isKept }
+      let suite = SuiteSettings.keys(nodes)
+      Key("suite", \.suite, suite.format, suite.explanation).listing(suite).otherwise("none")
+        .page("how-to/fault-tests.md")
     } check: { client, fields throws(ScenarioError) in
+      if client.isKept, client.command == nil {
+        throw try fields.required("keep").keyError("this key requires `command`")
+      }
       if client.builtIn != nil,
         let other = (["command"] + OperationCommand.functions.map { "\($0.name)" }).compactMap(fields.optional)
           .first

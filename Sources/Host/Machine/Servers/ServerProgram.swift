@@ -63,6 +63,8 @@ extension ServerSettings {
     var metrics: Metrics?
     var exportsTraces = false
     var controlPort: UInt16?
+    var ports: [PublishedPort] = []
+    var toxiproxy: ToxiproxySettings?
     var client = Client()
     private(set) var isClient = false
 
@@ -87,13 +89,14 @@ extension ServerSettings {
     }
 
     /// The program settings for this server's clients. Clients use the server's container image but not its
-    /// volumes. Built-in clients do not use the image, because they need Python, which few images include.
+    /// volumes. Built-in clients and test suites do not use the image, because few images include their tools.
     var clientProgram: Program {
       var program = self
       program.isClient = true
       program.hostname = nil
       program.container = ContainerSettings(
-        source: client.image ?? (client.builtIn == nil ? container.source : nil))
+        source: client.image ?? (client.builtIn == nil && client.suite == nil ? container.source : nil))
+      program.environment.merge(client.suite?.environment ?? [:]) { $1 }
       if client.builtIn != nil, client.image != nil { program.container.directory = MachineImage.workingDirectory }
       return program
     }
@@ -111,6 +114,7 @@ extension ServerSettings {
       var tasks: [any HostTask] = []
       if let metrics, hasServer { tasks.append(Scraper(metrics)) }
       if let controlPort, hasServer { tasks.append(ControlEndpoint(port: controlPort)) }
+      if let toxiproxy, !isClient { tasks.append(Toxiproxy(toxiproxy)) }
       if exportsTraces { tasks.append(TraceReceiver()) }
       return tasks
     }
@@ -149,6 +153,11 @@ extension ServerSettings {
     }
   }
 
+  /// A port of the clients' localhost that leads to a port of a node.
+  struct PublishedPort: Hashable, Sendable {
+    let published, target: UInt16
+  }
+
   struct Client: Hashable, Sendable {
     /// The names of the nodes and roles that the client sends requests to.
     var servers: [String]?
@@ -157,6 +166,9 @@ extension ServerSettings {
     var builtIn: BuiltInClient?
     var image: String?
     var options: [String: String] = [:]
+    /// Whether the program, and its client objects, are kept after errors and timeouts.
+    var isKept = false
+    var suite: SuiteSettings?
 
     /// Whether generated operations are sent to a single long-running program.
     var isLongRunning: Bool { builtIn != nil || command != nil && operations.isEmpty }

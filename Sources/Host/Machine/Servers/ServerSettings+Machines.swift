@@ -27,14 +27,19 @@ extension ServerSettings {
     try checkPrivileges(of: program)
     let name = program.hostname ?? name
     let scenario = scenarioMounts(for: program)
+    let suite = program.isClient ? program.client.suite : nil
+    let tools = suite == nil ? [:] : SuiteSettings.tools
     guard let source = program.container.source else {
-      return MachineImage(
-        name: name, hosts: hosts, mounts: scenario + mounts.map { .init($0, at: $0) }, privileges: privileges)
+      let own =
+        mounts.map { MachineImage.Mount($0, at: $0) } + (MachineImage.mounts(showing: suite?.mounts ?? []) ?? [])
+      var machine = MachineImage(name: name, hosts: hosts, mounts: scenario + own, privileges: privileges)
+      machine.tools = tools
+      return machine
     }
     var options = ContainerFiles.LayoutOptions(try ContainerImage.at(source))
     _ = try options.image.account(program.container.user ?? options.image.user)
     options.volumes = program.container.volumes
-    for path in mounts {
+    for path in mounts + (suite?.mounts ?? []) {
       var volume = Volume(path)
       volume.source = resolvedPath(path) ?? path
       volume.isReadOnly = true
@@ -44,6 +49,7 @@ extension ServerSettings {
     options.temporary = program.container.temporary
     options.workingDirectory = program.container.directory ?? options.image.directory
     var machine = MachineImage(name: name, hosts: hosts, mounts: scenario, privileges: privileges)
+    machine.tools = tools
     machine.container = try ContainerFiles.of(options)
     return machine
   }
@@ -51,7 +57,7 @@ extension ServerSettings {
   /// Checks that access is allowed to every host path that a machine uses, including default paths.
   private func checkPrivileges(of program: Program) throws {
     guard let privileges else { return }
-    var paths = [directory] + mounts
+    var paths = [directory] + mounts + (program.client.suite?.mounts ?? [])
     paths += program.container.volumes.filter(\.isHostPath).map(\.source)
     if let image = program.container.source.flatMap(imagePath) { paths.append(image) }
     guard let denied = paths.first(where: { !privileges.allows($0) }) else { return }
@@ -127,7 +133,9 @@ extension ServerSettings {
     {
       return "images cannot run here, because \(reason); run `faultline doctor` for a fix"
     }
-    if let path = ([directory] + mounts).first(where: { !CommandResolver.exists($0) }) {
+    if let path = ([directory] + mounts + (program.client.suite?.mounts ?? [])).first(where: {
+      !CommandResolver.exists($0)
+    }) {
       return "\(path) does not exist and cannot be mounted"
     }
     // Check only client scripts given as literal arguments, because a server might create its script at run time.
@@ -150,6 +158,20 @@ extension ServerSettings {
     return missingProgram
   }
 
+  /// Explains that a program is a symlink to a file that machines cannot see, as the Python of a virtual environment is.
+  private func hiddenTarget(of name: String) -> String? {
+    guard privileges == nil, name.hasPrefix("/scenario/"),
+      case let path = directory + name.dropFirst("/scenario".count),
+      CommandResolver.exists(path), let target = resolvedPath(path)
+    else { return nil }
+    let visible = (CommandResolver.software + mounts + [directory]).compactMap { resolvedPath($0) }
+    guard !visible.contains(where: target.isWithin) else { return nil }
+    let parent = target.parentPath
+    let installation = parent.hasSuffix("/bin") ? parent.parentPath : parent
+    return
+      "\(name) is a symlink to \(target), which machines cannot see; add `mounts: [\(installation)]` to cluster.server"
+  }
+
   private var missingProgram: String? {
     var commands: [(command: ServerCommand?, program: Program)] = []
     for program in nodes.indices.map(program(of:)) + variants.flatMap(\.programs) {
@@ -165,6 +187,9 @@ extension ServerSettings {
     for (command, program) in commands {
       let path = secrets.revealed(in: program.effectiveEnvironment["PATH"] ?? "")
       let arguments = command?.mapStrings { $0.replacingLists { _ in "list" } }.arguments
+      if let name = arguments?[0], program.container.source == nil, let reason = hiddenTarget(of: name) {
+        return reason
+      }
       guard let name = arguments?[0], !name.contains("${"), let image = try? machine(for: program),
         image.program(name, searching: path) == nil
       else {

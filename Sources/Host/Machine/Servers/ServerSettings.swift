@@ -5,6 +5,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
+import FaultlineSockets
 import FaultlineSystem
 import FaultlineWorkloads
 
@@ -60,6 +61,7 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
       }
       return ClientSetup(program: program.clientProgram, servers: named ?? fallback)
     }
+    guard program.client.suite == nil else { return [setup(program, candidates)] }
     let ofRoles = Hosts.roles(of: nodes).map(members(of:)).filter { program(of: $0[0]).client != program.client }
     let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, candidates)] : []
     return ofCluster + ofRoles.map { setup(program(of: $0[0]), $0) }
@@ -73,7 +75,7 @@ extension ServerSettings: ProcessSettings {
       .init("leader", tag: "leader"), .init("follower", tag: "follower"),
       .init("followers", tag: "follower", selectsAll: true),
     ],
-    faults: actions,
+    faults: actions + middleboxFaults,
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       choosesOperations: true), measures: [.automaticRestarts])
@@ -194,6 +196,14 @@ extension ServerSettings: ProcessSettings {
   }
 
   private static func check(_ client: Client, _ plan: Scenario.WorkloadPlan, _ field: Field) throws(ScenarioError) {
+    guard plan.isSuite == (client.suite != nil) else {
+      throw (field.inner("type") ?? field).error(
+        "the workload `suite` and the key cluster.server.client.suite require each other")
+    }
+    if plan.isSuite {
+      guard plan.clients > 1 else { return }
+      throw (field.inner("clients") ?? field).mismatch(expected: "1, because one client runs the suite")
+    }
     guard plan.isGenerated else {
       guard client.command == nil else { return }
       throw (field.inner("type") ?? field).error(
@@ -250,6 +260,8 @@ extension ServerSettings: ProcessSettings {
     }
     lifecycle.register(hosts)
     lifecycle.healing = healingRun(in: scenario)
+    lifecycle.suite = scenario.workload?.isSuite == true ? SuiteRun(scenario, self) : nil
+    for client in hosts.dropFirst(nodes.count) { client.network.publishedPorts = publishedPorts(in: cluster) }
     let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
     // An operation's server is assigned before it is known which client sends it and which nodes are present by
     // then.
@@ -268,6 +280,9 @@ extension ServerSettings: ProcessSettings {
         preconditionFailure("a scenario with clients must have a workload")
       }
       var setup = clients[(index - nodes.count) % clients.count]
+      if let suite = hosts[index].lifecycle.suite, let settings = setup.client.suite {
+        return SuiteClient(setup.program, settings, suite)
+      }
       setup.number = (index - nodes.count) / clients.count
       setup.choosesServers = !namesServers
       setup.passesContext = passesContext
@@ -279,6 +294,14 @@ extension ServerSettings: ProcessSettings {
     plan.startUp = lifecycle.startUp
     plan.absent = absent
     return plan
+  }
+
+  /// If several nodes publish a port, such as the replicas of a service, it leads to the first one.
+  private func publishedPorts(in cluster: MachineCluster) -> [UInt16: SocketAddress] {
+    let ports = nodes.indices.flatMap { node in
+      program(of: node).ports.map { ($0.published, SocketAddress(ip: cluster.ip(of: node), port: $0.target)) }
+    }
+    return Dictionary(ports) { first, _ in first }
   }
 
   /// The members are the initially present servers that clients use, and their peers that run the same command.

@@ -38,7 +38,10 @@ struct HostConfiguration {
     ledger = ServiceLedger(scenario.workload?.operations.base)
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = scenario.faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
-    let needsModel = listsPoints || changesFiles || scenario.faults.contains { $0.trigger?.needsUnsynced == true }
+    // A test may request any fault.
+    let needsModel =
+      listsPoints || changesFiles || scenario.workload?.isSuite == true
+      || scenario.faults.contains { $0.trigger?.needsUnsynced == true }
     fileSystem = needsModel ? FileSystem(scenario.fileSystem, identifiesStates: listsPoints) : nil
     allowedLosses = scenario.allowedLosses
     allowedExits = scenario.allowedExits

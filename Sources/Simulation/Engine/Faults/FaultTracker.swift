@@ -26,6 +26,8 @@ package struct HostState: Hashable, Sendable {
   /// The signal and grace period with which to stop a real server; nil if the server should keep running.
   package var stop: ServerStop?
   package var isAbsent = false
+  /// The faults that act on the TCP connections of a real program.
+  package var connectionFaults: [FaultAction] = []
 
   package init() {}
 }
@@ -117,6 +119,14 @@ package struct ActiveFault: Hashable, Sendable {
     }
   }
 
+  /// Adds the record of a fault that a test has requested.
+  mutating func add(_ fault: PlannedFault) {
+    begun.append(0)
+    disks.append(([], []))
+    records.append(FaultRecord(id: fault.id, name: fault.name, timed: true))
+    records[records.count - 1].isRequested = true
+  }
+
   /// Allocates a unique ID for a new fault occurrence.
   mutating func takeNumber() -> UInt32 {
     nextNumber += 1
@@ -186,6 +196,13 @@ extension FaultTracker {
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, fault: Int32, count: UInt64 = 1) {
     guard fault >= 0 else { return }
     records[Int(fault)].effects[effect.rawValue] += count
+  }
+
+  /// Attributes `effect` to the fault that has most recently injected `action`.
+  mutating func credit(_ effect: FaultRecord.Effect, to action: FaultAction) {
+    let starts = records.map { $0.occurrences.last { $0.action == action }?.from }
+    guard let latest = starts.compactMap(\.self).max(), let index = starts.lastIndex(of: latest) else { return }
+    credit(effect, fault: Int32(index))
   }
 
   // MARK: Hosts

@@ -61,8 +61,8 @@ package struct FaultTrigger: Hashable, Sendable {
   package static func keys(_ hosts: Hosts) -> Section<FaultTrigger> {
     Section("The event in a real program that triggers the fault.", FaultTrigger(.before([]), on: [])) {
       Key(
-        "nodes", \.nodes, .nodes(hosts.nodes),
-        "The nodes to watch for the event. A fault that targets `random` affects the node where it occurs."
+        "nodes", \.nodes, .nodes(Array(hosts.names.prefix(hosts.nodes.count + hosts.clients))),
+        "The nodes or clients to watch for the event. A fault that targets `random` affects the node where it occurs."
       ).otherwise("the fault's hosts, or all nodes")
       Key<FaultTrigger>(
         "before", .calls,

@@ -101,6 +101,7 @@ extension Simulation {
       switch notification {
       case .reached(let number): release(number, reachedBy: processes[index].endpoint.host)
       case .callFailed: credit(.callsFailed, on: index)
+      case .effect(let effect, let action): faults.credit(effect, to: action)
       case .damaged(let fault): faults.credit(.damageFound, fault: Int32(fault))
       case .finished(let number, let failure):
         finishCommand(of: number, on: processes[index].endpoint.host, failure: failure)

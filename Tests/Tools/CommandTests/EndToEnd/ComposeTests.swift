@@ -186,7 +186,7 @@ struct ComposeTests {
   @Test(
     "Unsupported keys and paths outside the project directory are reported",
     arguments: [
-      ("image: ./root, ports: ['80:80'], privileged: true", 0, "no effect: ports (a), privileged (a)"),
+      ("image: ./root, ports: ['80:80'], privileged: true", 0, "no effect: privileged (a)"),
       (
         "build: ./app", 65,
         "compose.yaml:1:16: services.a.build: Faultline does not build images; run `docker build -t a ./app`"

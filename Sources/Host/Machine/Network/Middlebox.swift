@@ -1,0 +1,160 @@
+import FaultlineEngine
+import FaultlinePrimitives
+import FaultlineSockets
+
+/// A device between a host and the network, which applies the host's `ConnectionFault`s. It outlasts the host's crashes.
+struct Middlebox {
+  /// One connection, as the host sees it.
+  private struct Flow: Hashable {
+    let local, remote: SocketAddress
+    let id: UInt64
+
+    init(_ packet: Packet, isIncoming: Bool) {
+      local = isIncoming ? packet.destination : packet.source
+      remote = isIncoming ? packet.source : packet.destination
+      id = packet.connection
+    }
+  }
+
+  private struct ActiveRule {
+    let action: FaultAction
+    let rule: MiddleboxRule
+    /// Nil until the host has taken a step, because its clock is out of date between steps.
+    var since: Instant?
+    var lostResponses = 0
+    var lastUsed: [Flow: Instant] = [:]
+    /// The sequence number at which each connection is cut.
+    var limits: [Flow: Int64] = [:]
+    /// The beginning of each request whose response is to be dropped.
+    var requests: [Flow: [UInt8]] = [:]
+  }
+
+  /// What happens to a packet.
+  struct Decision {
+    /// The packet, or the part of it that arrives.
+    var forwarded: Packet?
+    /// Whether the connection is then reset at both ends.
+    var resets = false
+  }
+
+  /// An effect of a fault, and the sentence for the log, if any.
+  typealias Event = (effect: FaultRecord.Effect, action: FaultAction, note: String?)
+
+  private static let maxQuotedBytes = 80
+
+  private var rules: [ActiveRule] = []
+  /// The connections that no longer work, and whether their packets cause a reset.
+  private var broken: [Flow: Bool] = [:]
+  private var events: [Event] = []
+
+  var isIdle: Bool { rules.isEmpty && broken.isEmpty }
+
+  mutating func takeEvents() -> [Event] { exchange(&events, with: []) }
+
+  /// Replaces the active faults. Returns whether the host must take a step to start their clocks.
+  mutating func update(to actions: [FaultAction]) -> Bool {
+    rules = actions.compactMap { action in
+      rules.first { $0.action == action }
+        ?? (action.fault as? any ConnectionFault).map { ActiveRule(action: action, rule: $0.rule) }
+    }
+    return rules.contains { $0.rule.idle != nil && $0.since == nil }
+  }
+
+  mutating func startClocks(at now: Instant) {
+    for index in rules.indices where rules[index].since == nil { rules[index].since = now }
+  }
+
+  /// Forgets open connections, each of which is given as a packet that the host could send.
+  mutating func forget(_ connections: [Packet], by action: FaultAction) {
+    guard let rule = (action.fault as? any ConnectionFault)?.rule else { return }
+    for flow in connections.map({ Flow($0, isIncoming: false) }) where Self.matches(flow, rule) {
+      forget(flow, rule, by: action)
+    }
+  }
+
+  private mutating func forget(_ flow: Flow, _ rule: MiddleboxRule, by action: FaultAction) {
+    guard broken[flow] == nil else { return }
+    broken[flow] = rule.resets
+    events.append(
+      (.connectionsForgotten, action, "the connection from port \(flow.local.port) to \(flow.remote) is forgotten"))
+  }
+
+  private static func matches(_ flow: Flow, _ rule: MiddleboxRule) -> Bool {
+    rule.port.map { $0 == flow.local.port || rule.kind == .forget && $0 == flow.remote.port } ?? true
+  }
+
+  /// Whether a packet would be dropped, and so gets no reset while the host's process is down.
+  func silences(incoming packet: Packet) -> Bool {
+    let flow = Flow(packet, isIncoming: true)
+    return broken[flow] == false
+      || rules.contains { $0.rule.kind == .block && !$0.rule.resets && Self.matches(flow, $0.rule) }
+  }
+
+  /// Decides what happens to a packet.
+  ///
+  /// - Parameter isAccepted: whether the host is the server of the packet's connection.
+  mutating func pass(_ packet: Packet, isIncoming: Bool, isAccepted: Bool, at now: Instant) -> Decision {
+    guard packet.isTCP else { return Decision(forwarded: packet) }
+    let flow = Flow(packet, isIncoming: isIncoming)
+    for index in rules.indices where broken[flow] == nil && Self.matches(flow, rules[index].rule) {
+      let hasData = isAccepted && packet.kind == .data
+      let decision: Decision? =
+        switch rules[index].rule.kind {
+        case .forget: expire(flow, packet, by: index, at: now)
+        case .block: block(packet, by: index)
+        case .cut: hasData ? cut(flow, packet, isRequest: isIncoming, by: index) : nil
+        case .loseResponse: hasData ? loseResponse(flow, packet, isRequest: isIncoming, by: index) : nil
+        }
+      if let decision { return decision }
+    }
+    guard let resets = broken[flow] else { return Decision(forwarded: packet) }
+    return resets && packet.kind == .reset ? Decision(forwarded: packet) : Decision(resets: resets)
+  }
+
+  private mutating func expire(_ flow: Flow, _ packet: Packet, by index: Int, at now: Instant) -> Decision? {
+    let active = rules[index]
+    let unused = packet.kind == .syn ? .zero : now - (active.lastUsed[flow] ?? active.since ?? now)
+    rules[index].lastUsed[flow] = now
+    if let idle = active.rule.idle, unused >= idle { forget(flow, active.rule, by: active.action) }
+    return nil
+  }
+
+  private mutating func block(_ packet: Packet, by index: Int) -> Decision? {
+    let resets = rules[index].rule.resets
+    guard !resets || packet.kind != .reset else { return nil }
+    events.append((.messagesCut, rules[index].action, nil))
+    return Decision(resets: resets)
+  }
+
+  private mutating func cut(_ flow: Flow, _ packet: Packet, isRequest: Bool, by index: Int) -> Decision? {
+    let rule = rules[index].rule
+    guard isRequest == (rule.direction == .requests) else { return nil }
+    let limit = rules[index].limits[flow] ?? packet.sequence + Int64(rule.bytes)
+    rules[index].limits[flow] = limit
+    guard packet.sequence + Int64(packet.payload.count) >= limit else { return nil }
+    var last = packet
+    last.payload = Array(packet.payload.prefix(Int(max(0, limit - packet.sequence))))
+    broken[flow] = true
+    events.append((.connectionsCut, rules[index].action, "the connection from \(flow.remote) is cut"))
+    return Decision(forwarded: last.payload.isEmpty ? nil : last, resets: true)
+  }
+
+  private mutating func loseResponse(_ flow: Flow, _ packet: Packet, isRequest: Bool, by index: Int) -> Decision? {
+    let rule = rules[index].rule
+    guard rules[index].lostResponses < rule.times else { return nil }
+    guard !isRequest else {
+      let isMatch = rule.request.map { $0.find(in: String(decoding: packet.payload, as: UTF8.self)) != nil } ?? true
+      if isMatch, rules[index].requests[flow] == nil {
+        rules[index].requests[flow] = Array(packet.payload.prefix(Self.maxQuotedBytes))
+      }
+      return nil
+    }
+    guard let request = rules[index].requests.removeValue(forKey: flow) else { return nil }
+    rules[index].lostResponses += 1
+    broken[flow] = rule.resets
+    let words = request.split { !(33..<127).contains($0) }.map { String(decoding: $0, as: UTF8.self) }
+    events.append(
+      (.responsesLost, rules[index].action, "the response to “\(words.joined(separator: " "))” is lost"))
+    return Decision(resets: rule.resets)
+  }
+}

@@ -1,0 +1,118 @@
+import FaultlineEngine
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+
+/// The progress of a run's test suite: the results of its tests, and the faults that they have started.
+final class SuiteRun {
+  /// How the command of the suite has ended.
+  enum Ending {
+    case ended(ProcessEnd)
+    /// The phrase says why.
+    case killed(String)
+  }
+
+  private static let maxTextLength = 500
+  /// The exit codes with which test runners report failed tests, and with which pytest reports that none ran.
+  private static let failureCode: Int32 = 1
+  private static let noTestsCode: Int32 = 5
+  /// Shells report a command that could not start, or that a signal has killed, with codes from this one.
+  private static let firstShellCode: Int32 = 126
+
+  let faults: RequestedFaults
+  /// The hosts that each name of a node, a role or a Compose service stands for.
+  let names: [String: [String]]
+  /// Nil before the suite has started.
+  private(set) var results: [TestResult]?
+  private(set) var isFinished = false
+  /// The time at which a test last began or ended.
+  private(set) var lastProgress = Instant.zero
+  private var command = ""
+
+  init(_ scenario: Scenario, _ settings: ServerSettings) {
+    faults = RequestedFaults(scenario, recoveryLimit: settings.readyWithin)
+    var names = ["tests": [scenario.processNames[settings.nodes.count]]]
+    for (index, node) in settings.nodes.enumerated() {
+      for name in Set([node, Hosts.role(of: node)] + settings.program(of: index).aliases) {
+        names[name, default: []].append(node)
+      }
+    }
+    for node in settings.nodes { names[node] = [node] }
+    self.names = names
+  }
+
+  /// Whether the command has ended, and so have its faults.
+  var isOver: Bool { isFinished && faults.isIdle }
+  var currentTest: String? { results?.last { $0.outcome == .unfinished }?.name }
+
+  func start(named command: String, on host: MachineHost) {
+    precondition(results == nil, "a suite runs once")
+    self.command = command
+    results = []
+    lastProgress = host.clock
+  }
+
+  /// Records the start or the end of a test. After a test, ends its faults and waits for the nodes to recover.
+  func take(_ event: TestEvent, on host: MachineHost, then proceed: @escaping () -> Void = {}) {
+    func cleaned(_ text: String) -> String { String(host.secrets.sanitized(text).prefix(Self.maxTextLength)) }
+    defer { lastProgress = host.clock }
+    switch event {
+    case .started(let name):
+      results?.append(TestResult(cleaned(name), at: host.clock))
+      host.note("\(name) begins")
+      proceed()
+    case .ended(let name, let outcome, let message):
+      let running = results?.lastIndex { $0.name == cleaned(name) && $0.outcome == .unfinished }
+      if running == nil { results?.append(TestResult(cleaned(name), at: lastProgress)) }
+      let index = running ?? (results?.count ?? 0) - 1
+      end(index, as: outcome, cleaned(message), on: host)
+      // A result without a start may be printed while the next test runs.
+      guard running != nil, currentTest == nil else { return proceed() }
+      faults.stopAll { [unowned self] failure in
+        if let failure, results?[index].outcome != .failed {
+          results?[index].outcome = .failed
+          results?[index].message = "after its faults, \(failure)"
+        }
+        proceed()
+      }
+    }
+  }
+
+  private func end(_ index: Int, as outcome: TestResult.Outcome, _ message: String, on host: MachineHost) {
+    guard var test = results?[index] else { preconditionFailure("the suite has started") }
+    test.outcome = outcome
+    test.message = message.isEmpty && outcome == .failed ? "failed" : message
+    test.durationNS = host.clock.nanoseconds - test.atNS
+    results?[index] = test
+    host.note("\(test.name) \(outcome.rawValue)\(message.isEmpty ? "" : ": \(message)")")
+  }
+
+  func finish(_ ending: Ending, explanation: String?, on host: MachineHost) {
+    var message =
+      switch ending {
+      case .ended(let end): "the command \(end)"
+      case .killed(let reason): "the command was killed \(reason)"
+      }
+    message += explanation.map { "; it wrote “\($0)”" } ?? ""
+    message = String(host.secrets.sanitized(message).prefix(Self.maxTextLength))
+    let unfinished = (results ?? []).enumerated().filter { $1.outcome == .unfinished }.map(\.offset)
+    for index in unfinished { end(index, as: .failed, "during this test, \(message)", on: host) }
+    // The command counts as a test if it has reported none, or if their results do not explain how it ended.
+    if unfinished.isEmpty, !isExplained(ending) {
+      let hasPassed = if case .ended(.exited(0)) = ending { true } else { false }
+      take(.ended(command, hasPassed ? .passed : .failed, message: hasPassed ? "" : message), on: host)
+    }
+    faults.stopAll { _ in }
+    isFinished = true
+  }
+
+  private func isExplained(_ ending: Ending) -> Bool {
+    guard case .ended(.exited(let code)) = ending, let outcomes = results?.map(\.outcome), !outcomes.isEmpty else {
+      return false
+    }
+    return code == 0 || code == Self.failureCode && outcomes.contains(.failed)
+      || code == Self.noTestsCode && outcomes.allSatisfy { $0 == .skipped }
+      || code < Self.firstShellCode && outcomes.last == .failed
+  }
+}
