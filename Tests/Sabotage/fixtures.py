@@ -30,7 +30,9 @@ INITIATE_MONGODB = (
 
 
 def fits(client, workload):
-    return (client == "reporting") == (workload == "own") and (workload != "test" or client == "commands")
+    if workload in ("test", "suite"):
+        return client == "commands"
+    return (client == "reporting") == (workload == "own")
 
 
 def formats(client):
@@ -61,6 +63,9 @@ def install(directory):
 
 def client_settings(cell, app):
     shell = ["bash", f"{app}/client.sh"]
+
+    if cell.workload == "suite":
+        return {"suite": {"command": shell + ["suite"], "timeout": "2m"}}
 
     def once(function, *arguments, **patterns):
         return {
@@ -116,6 +121,8 @@ def scenario(cell):
     if cell.workload == "bank":
         # Transfers that never overlap are inconclusive.
         workload["clients"] = 5
+    if cell.workload == "suite":
+        workload = {"type": "suite"}
     settings = {"duration": "2s", "workload": workload}
     # A restart would end the hang.
     if cell.command in ("run", "sweep") and cell.mode != "hangs-later":

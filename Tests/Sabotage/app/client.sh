@@ -43,6 +43,14 @@ tests() {
   done
 }
 
+# A suite that repeats that test for as long as the run lasts.
+suite() {
+  for _ in {1..10}; do
+    tests
+    sleep 0.2
+  done
+}
+
 # Chooses its operations, and reports them.
 reporting() {
   exec 4<> <(:)
