@@ -15,6 +15,7 @@
 #include "../machine/scheduler.h"
 #include "../machine/triggers.h"
 #include "../processes/threads.h"
+#include "../time/page.h"
 #include "bytecode.h"
 #include "descriptors.h"
 #include "disk.h"
@@ -102,6 +103,28 @@ static void note_opened_file(thread *self, const open_file *opened, bool is_unna
   }
 }
 
+/// Returns the output stream of process 1 that `name` is or links to, or 0 if there is none.
+static int stream_of_init(const thread *self, int directory, const char *name) {
+  char target[32] = "";
+  SCOPED_DESCRIPTOR link =
+    strncmp(name, "/proc/", 6) ? find_file(self, directory, name, false, &(struct stat){0}) : -1;
+  if (link >= 0 && readlinkat(link, "", target, sizeof target - 1) > 0) name = target;
+  return !strcmp(name, "/proc/1/fd/1") ? STDOUT_FILENO : !strcmp(name, "/proc/1/fd/2") ? STDERR_FILENO : 0;
+}
+
+/// Opens an output stream of the server. Programs write to a container's log through process 1, which is the server
+/// in Docker.
+static int64_t open_server_stream(thread *self, int stream, int flags) {
+  for (size_t index = 0; index < self->machine->thread_count; index++) {
+    const process *process = self->machine->threads[index]->process;
+    if (!process->program->is_covered || process != process->program->first) continue;
+    char path[48];
+    int length = snprintf(path, sizeof path, "/proc/%d/fd/%d", process->virtual_pid, stream);
+    return perform_as(self, SYS_open, stage_argument(self, path, length + 1), (unsigned)flags & ~O_TRUNC, 0);
+  }
+  return -ENOENT;
+}
+
 static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mode) {
   vt_machine *machine = self->machine;
   char name[PATH_MAX];
@@ -115,6 +138,9 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   struct stat status;
   file.follows_symlinks = !(flags & O_NOFOLLOW);
   SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_symlinks, &status);
+  bool may_be_magic_link = machine->is_container && (found == -ELOOP || found == -EACCES);
+  int stream = may_be_magic_link ? stream_of_init(self, file.directory, name) : 0;
+  if (stream) return open_server_stream(self, stream, flags);
   if (found >= 0 && (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL)) return NATIVE;
   if (found >= 0 && S_ISFIFO(status.st_mode) && status.st_dev != machine->pipe_device) {
     if (is_host_pipe(machine, &status)) return -EACCES;

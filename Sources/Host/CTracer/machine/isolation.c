@@ -4,6 +4,7 @@
 #include "../tracer.h"
 #if IS_SUPPORTED
 #include "../buffer.h"
+#include "../calls/dispatch.h"
 #include "../calls/memory.h"
 #include "../files/descriptors.h"
 #include "../files/paths.h"
@@ -172,7 +173,7 @@ bool is_host_pipe(const vt_machine *machine, const struct stat *status) {
     && !is_own_device(machine, device);
 }
 
-int64_t check_destination(const thread *self, pointer name, socklen_t size) {
+int64_t check_destination(thread *self, pointer name, socklen_t size) {
   // The path may not be NUL-terminated.
   struct {
     struct sockaddr_un named;
@@ -188,6 +189,9 @@ int64_t check_destination(const thread *self, pointer name, socklen_t size) {
   struct stat status;
   SCOPED_DESCRIPTOR file =
     find_file(self, AT_FDCWD, (char *)&to + offsetof(struct sockaddr_un, sun_path), true, &status);
+  // The listener may be on another machine, which has its own clock.
+  if (file >= 0 && status.st_dev == self->machine->volume_device)
+    return reject_call(self, EACCES, "Connecting to a Unix socket in a shared volume");
   return file < 0 ? file : is_own_device(self->machine, status.st_dev) ? 0 : -EACCES;
 }
 #endif

@@ -18,7 +18,7 @@ bool is_own_device(const vt_machine *, dev_t);
 bool is_host_pipe(const vt_machine *, const struct stat *);
 /// Checks that the destination address of a Unix socket does not lead outside the machine. Returns 0 or a negative
 /// `errno`.
-int64_t check_destination(const thread *, pointer name, socklen_t size);
+int64_t check_destination(thread *, pointer name, socklen_t size);
 
 // MARK: Volumes (volumes.c)
 
