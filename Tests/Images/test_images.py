@@ -157,17 +157,19 @@ def test_an_entrypoint_can_chown_files_and_drop_privileges(tmp_path, debian, dro
     assert call(*scenario(tmp_path, server, **keys)).returncode == 1
 
 
-def test_unsupported_image_features_are_reported(tmp_path):
-    files = {"sleep": pathlib.Path("/bin/busybox").read_bytes()}
+def test_health_check_and_stop_signal_of_an_image(tmp_path):
+    files = {"bin/sh": pathlib.Path("/bin/busybox").read_bytes()}
+    script = "trap 'echo say interrupted; exit' QUIT; sleep 3; touch /up; while true; do sleep 1; done"
     settings = {
-        "Entrypoint": ["/sleep"],
-        "Cmd": ["9"],
-        "StopSignal": "SIGINT",
-        "Healthcheck": {"Test": ["CMD", "/ping"]},
+        "Entrypoint": ["/bin/sh", "-c", script],
+        "StopSignal": "SIGQUIT",
+        "Healthcheck": {"Test": ["CMD-SHELL", "test -e /up"]},
     }
     (tmp_path / "image.tar").write_bytes(saved(files, **settings))
-    text = succeed(*scenario(tmp_path, {"image": "image.tar"}))
-    assert "n1: the HEALTHCHECK" in text and "/ping" in text and "STOPSIGNAL 'SIGINT'" in text
+    _, log = run(tmp_path, {"image": "image.tar"}, faults=[{"at": "1s", "for": "3s", "stop": "n1"}], duration="12s")
+    assert (
+        log.index("the health check has passed") < log.index("the cluster is ready") < log.index("say interrupted")
+    )
 
 
 def refusal(*words):

@@ -284,6 +284,7 @@ package struct Run: Sendable {
       result.registerSymptoms = RegisterSymptoms.all(in: evaluation.history, explanation, hadRestart: hadRestart)
     }
     result.tests = processes?.tests ?? []
+    guard (try? result.excuseMissingFeatures(while: shouldContinue)) != nil else { return nil }
     result.completeTelemetry(telemetry, healing, study)
     return result
   }

@@ -184,10 +184,12 @@ package struct MachineChecker: ProgramChecker {
     let phases = system.phases
     let control = system.hosts[0].lifecycle.control
     let requestedFaults = system.hosts[0].lifecycle.suite?.faults
+    let sharedNetworks = system.hosts.filter { $0.sharedNetwork?.owner === $0 }.compactMap(\.sharedNetwork)
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
       control.advance(&simulation, system.hosts)
       requestedFaults?.advance(&simulation, system.hosts)
+      for network in sharedNetworks { network.advance(&simulation) }
       let isAtEnd = stop == .reached && simulation.now == simulation.end
       if isAtEnd || stop == .budget && phases.hasNewCompletions { phases.advance(&simulation) }
       guard stop == .budget else { return stop }

@@ -70,6 +70,7 @@ final class MachineHost: @unchecked Sendable {
   var dispensableCalls = DispensableCalls()
   var crashDump = CrashDump()
   var middlebox = Middlebox()
+  var sharedNetwork: SharedNetwork?
 
   /// The effects produced in the current step.
   var effects = Effects<MachineProgram>()
@@ -299,7 +300,7 @@ final class MachineHost: @unchecked Sendable {
       if !isInspectionOnly { tasks += program.listeners(hasServer: new is ServerNode) + lifecycle.tasks(on: self) }
     case .message(.packet(let message), _): receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
-    case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)
+    case .undelivered(.packet(let message), _): reset(connectionOf: message.packet)
     case .timerFired(Self.timer): schedule.recordTimerFired()
     case .timerFired: wake()
     case .writeCompleted(let token), .writeFailed(let token): finish(token)

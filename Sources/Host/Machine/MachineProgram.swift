@@ -180,6 +180,8 @@ struct MachineCluster: Sendable {
   let names: [String]
   let nodes: Int
   private var addresses: [UInt32] = []
+  /// The node whose network each sidecar shares, keyed by host index.
+  var networkOwners: [Int: Int] = [:]
 
   /// Assigns an address to each host. `fixed` holds the addresses set by the scenario, keyed by host index.
   init(names: [String], nodes: Int, fixed: [Int: UInt32] = [:]) {
@@ -192,7 +194,7 @@ struct MachineCluster: Sendable {
     }
   }
 
-  func ip(of host: Int) -> UInt32 { addresses[host] }
+  func ip(of host: Int) -> UInt32 { addresses[networkOwners[host] ?? host] }
   func host(at ip: UInt32) -> Int? { addresses.firstIndex(of: ip) }
 
   /// Formats an address as host name and port, such as `n2:6379`.

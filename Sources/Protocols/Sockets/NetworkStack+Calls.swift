@@ -63,6 +63,13 @@ extension NetworkStack {
     bound.append(socket)
   }
 
+  /// Makes this stack one of `count` that have the same addresses. `transmit` then also returns the local packets
+  /// that it has no receiver for, and each stack begins in its own range of ephemeral ports.
+  package mutating func shareAddresses(as position: Int, of count: Int) {
+    isShared = true
+    portsChosen = Self.ephemeralPorts.count / count * position
+  }
+
   private mutating func freePort() throws(SocketError) -> UInt16 {
     for _ in Self.ephemeralPorts {
       let port = UInt16(Self.ephemeralPorts.lowerBound + portsChosen % Self.ephemeralPorts.count)

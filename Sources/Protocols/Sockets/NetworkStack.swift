@@ -20,6 +20,8 @@ package struct NetworkStack: Sendable {
   var bound: [Int] = []
   var outgoing: [Packet] = []
   var portsChosen = 0
+  /// Whether other stacks have the same addresses. See `shareAddresses`.
+  var isShared = false
   var additionalAddresses: [UInt32] = []
   /// The joined multicast groups, with one element per socket membership.
   var memberships: [UInt32] = []
@@ -34,7 +36,7 @@ package struct NetworkStack: Sendable {
     self.isReachable = isReachable
   }
 
-  func isLocal(_ other: UInt32) -> Bool {
+  package func isLocal(_ other: UInt32) -> Bool {
     other == ip || other >> 24 == 127 || other == SocketAddress.ipv6Loopback || additionalAddresses.contains(other)
   }
 
@@ -95,10 +97,12 @@ package struct NetworkStack: Sendable {
     changed += closed
     var packets: [Packet] = []
     for packet in exchange(&outgoing, with: []) {
-      if isLocal(packet.destination.ip) {
-        loopbackQueue.append((packet, clock + Self.loopbackTime))
-      } else if resolve(packet) {
+      if !isLocal(packet.destination.ip) {
+        if resolve(packet) { packets.append(packet) }
+      } else if isShared, !hasReceiver(for: packet) {
         packets.append(packet)
+      } else {
+        receive(overLoopback: packet)
       }
     }
     if !neighbors.isEmpty {
@@ -108,6 +112,17 @@ package struct NetworkStack: Sendable {
     }
     deadline = min(deadline, loopbackQueue.first?.due ?? .never)
     return packets
+  }
+
+  /// Receives a packet after the loopback latency. The owner must call `transmit` afterward.
+  package mutating func receive(overLoopback packet: Packet) {
+    loopbackQueue.append((packet, clock + Self.loopbackTime))
+  }
+
+  /// Whether a connection, a listener or a datagram socket would take the packet.
+  package func hasReceiver(for packet: Packet) -> Bool {
+    if packet.isTCP, connection(packet.connection, packet.destination, packet.source) != nil { return true }
+    return (!packet.isTCP || packet.kind == .syn) && !receivers(of: packet, isStream: packet.isTCP).isEmpty
   }
 
   package mutating func receive(_ packet: Packet) {

@@ -13,12 +13,27 @@ package protocol ComposeImporting: Sendable {
   static func secrets(from sources: Secrets.Sources, at field: Field) throws(ScenarioError) -> Secrets
 }
 
+/// A YAML tag that controls how a value of a Compose file is merged. A `Tree` represents a tagged value as a map
+/// whose only key is the tag.
+package enum MergeTag: String {
+  case reset = "!reset"
+  case override = "!override"
+
+  package func applied(to value: Tree) -> Tree { Tree([rawValue: value], at: value.location) }
+}
+
+/// The settings of a program whose nodes may lack features that their Compose file asks for.
+package protocol IncompletelySupported {
+  /// Describes the missing features that may explain a failure of a node, or of the whole cluster if `node` is nil.
+  func missingFeatures(affecting node: Int?) -> [String]
+}
+
 extension Tree {
   /// Whether the tree is a Compose file, judging by its content or its file name. The name is checked too, because
   /// a file that users take for a Compose file must never get the broader privileges of a scenario.
   package var isCompose: Bool {
     let name = location.file.pathParts.last ?? ""
     return name.hasPrefix("compose.") || name.hasPrefix("docker-compose")
-      || whole.inner("services") != nil && whole.inner("faultline") == nil
+      || (whole.inner("services") ?? whole.inner("include")) != nil && whole.inner("faultline") == nil
   }
 }

@@ -89,8 +89,10 @@ extension Scenario {
       "The path of a base scenario, relative to this file. Top-level keys that this file omits are inherited, "
         + "except `name`. A dotted key such as `cluster.nodes: 1` overrides a nested value."
     )
-    Key("compose", ["type": "string"], "The path of a Compose file whose services form the cluster.").page(
-      "how-to/compose.md")
+    Key(
+      "compose", ["type": ["string", "array"], "items": ["type": "string"]],
+      "The path of a Compose file whose services form the cluster, or a list of files to merge in order."
+    ).page("how-to/compose.md")
     Key(
       "images", Format<[String: String]>.texts.schema,
       "Replacement images for Compose services, keyed by service name or image name. Requires `compose`.")

@@ -25,6 +25,8 @@ package struct YAMLTree {
   private let end: Int?
   private var anchors: [String: Tree] = [:]
   private var expansions = 0
+  /// The first `MergeTag`. Whether it is allowed is known only after the whole document has been read.
+  private var firstMergeTag: (name: String, location: FileLocation)?
 
   private init(text: String, file: String, indent: Int) {
     self.file = file
@@ -34,10 +36,14 @@ package struct YAMLTree {
 
   /// Parses input validated by `SourceText`, and returns its single document; nil if there is none.
   ///
-  /// - Parameter indent: the number of columns before the text in the user's input, for single-line input.
+  /// - Parameters:
+  ///   - indent: the number of columns before the text in the user's input, for single-line input.
+  ///   - isCompose: whether the text is known to be a Compose file, whatever its name and content.
   /// - Throws: an error at the first position that is not valid YAML, or that uses a feature that scenarios do not
   ///   allow.
-  package static func read(text: String, file: String, indent: Int = 0) throws(ScenarioError) -> Tree? {
+  package static func read(text: String, file: String, indent: Int = 0, isCompose: Bool = false)
+    throws(ScenarioError) -> Tree?
+  {
     var reading = YAMLTree(text: text, file: file, indent: indent)
     let masked = masked(text)
     let parser: Parser
@@ -51,7 +57,11 @@ package struct YAMLTree {
     // The nodes have weak references to anchors that the parser owns.
     defer { withExtendedLifetime(parser) {} }
     guard let root else { return nil }
-    return try reading.tree(root, depth: 0)
+    let tree = try reading.tree(root, depth: 0)
+    if let tag = reading.firstMergeTag, !isCompose, !tree.isCompose {
+      try reading.rejectTag(tag.name, at: tag.location)
+    }
+    return tree
   }
 
   // MARK: Masks
@@ -91,7 +101,8 @@ package struct YAMLTree {
 
   private mutating func tree(_ node: Node, depth: Int) throws(ScenarioError) -> Tree {
     let location = location(node.mark)
-    try rejectTag(node.tag.rawValue, at: location)
+    let mergeTag = MergeTag(rawValue: node.tag.rawValue)
+    if mergeTag == nil { try rejectTag(node.tag.rawValue, at: location) }
     var tree: Tree
     switch node {
     case .scalar(let scalar):
@@ -117,6 +128,10 @@ package struct YAMLTree {
       tree.aliases = entries.reduce(0) { $0 + $1.value.aliases }
     case .alias:
       throw ScenarioError(at: location, "this alias cannot be read; replace it with its value")
+    }
+    if let mergeTag {
+      firstMergeTag = firstMergeTag ?? (mergeTag.rawValue, location)
+      tree.content = mergeTag.applied(to: tree).content
     }
     // The anchor is only defined after its value is complete, so a value cannot contain itself.
     if let anchor = node.anchor { anchors[anchor.rawValue] = tree }

@@ -67,7 +67,7 @@ final class NodeOrder: HostTask {
       guard host.role is ServerNode else { return .failed("\(host.name) has no server") }
       if isNew {
         deadline = .never
-        host.orders.orderStop(ServerStop(signal: step.signal.number, within: step.time))
+        host.orders.orderStop(step.stop)
         host.wake()
       }
       return host.service == .stopped ? .done : nil

@@ -1,15 +1,33 @@
 import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineSockets
 
 /// Passes packets between a host's network stack, its middlebox and the other hosts.
 extension MachineHost {
+  /// The stacks that have this host's address: its own, and those of the hosts that share its network.
+  var networks: [MachineNetwork] { sharedNetwork?.members.map(\.network) ?? [network] }
+
   func receive(_ packet: Packet) {
-    guard !middlebox.isIdle else { return network.stack.receive(packet) }
+    // A broadcast reaches a sidecar through the owner of its network.
+    if let sharedNetwork, sharedNetwork.owner !== self { return }
+    guard !middlebox.isIdle else { return deliver(packet) }
     let decision = filter(packet, isIncoming: true)
-    if let forwarded = decision.forwarded { network.stack.receive(forwarded) }
-    if decision.resets { network.stack.reject(packet) }
+    if let forwarded = decision.forwarded { deliver(forwarded) }
+    guard decision.resets else { return }
+    (networks.first { $0.stack.hasReceiver(for: packet) } ?? network).stack.reject(packet)
+    sharedNetwork?.wakeMembers()
+  }
+
+  private func deliver(_ packet: Packet) {
+    if let sharedNetwork { sharedNetwork.receive(packet) } else { network.stack.receive(packet) }
+  }
+
+  /// Resets the connection of an outgoing packet at both ends.
+  func reset(connectionOf packet: Packet) {
+    for network in networks { network.stack.reset(connectionOf: packet) }
+    sharedNetwork?.wakeMembers()
   }
 
   /// Returns the packets that are ready to be sent, with their receivers.
@@ -28,24 +46,24 @@ extension MachineHost {
   }
 
   private func transmit() -> [Packet] {
-    let packets = network.stack.transmit()
+    let packets = sharedNetwork?.transmit(on: self) ?? network.stack.transmit()
     guard !middlebox.isIdle else { return packets }
     let decisions = packets.map { filter($0, isIncoming: false) }
     let reset = zip(packets, decisions).filter(\.1.resets).map(\.0)
-    for packet in reset { network.stack.reset(connectionOf: packet) }
+    for packet in reset { self.reset(connectionOf: packet) }
     return decisions.compactMap(\.forwarded) + (reset.isEmpty ? [] : transmit())
   }
 
   func forgetConnections(by action: FaultAction) {
-    middlebox.forget(network.stack.connectionHeaders, by: action)
+    middlebox.forget(networks.flatMap(\.stack.connectionHeaders), by: action)
     reportMiddleboxEvents()
   }
 
   private func filter(_ packet: Packet, isIncoming: Bool) -> Middlebox.Decision {
     defer { reportMiddleboxEvents() }
     let port = (isIncoming ? packet.destination : packet.source).port
-    return middlebox.pass(
-      packet, isIncoming: isIncoming, isAccepted: network.stack.listener(on: port) != nil, at: clock)
+    let isAccepted = networks.contains { $0.stack.listener(on: port) != nil }
+    return middlebox.pass(packet, isIncoming: isIncoming, isAccepted: isAccepted, at: clock)
   }
 
   private func reportMiddleboxEvents() {

@@ -17,7 +17,7 @@ struct WaitAnalysis {
         host.network.stack.listener(on: row.local.port) == nil,
         host.network.stack.connections.contains(where: { $0.local.port == row.local.port && $0.remote == remote })
       else { return nil }
-      let isKnown = hosts[peer].network.stack.rows.contains {
+      let isKnown = hosts[peer].networks.flatMap(\.stack.rows).contains {
         $0.local.port == remote.port && $0.remote?.port == row.local.port
       }
       return isKnown ? nil : remote

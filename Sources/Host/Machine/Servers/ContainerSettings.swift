@@ -77,26 +77,48 @@ extension Format<String> {
 extension Format<[Volume]> {
   fileprivate static let volumes = Format(
     read: { field throws(ScenarioError) in try field.list("a list of volumes").map(Volume.init(reading:)) },
-    write: { CanonicalYAML.list($0.map { CanonicalYAML.quoted($0.text) }) },
-    schema: ["type": "array", "items": ["type": "string"]])
+    write: { volumes in
+      CanonicalYAML.list(
+        volumes.map { $0.content == nil ? CanonicalYAML.quoted($0.text) : Volume.fileKeys.format.write($0) })
+    },
+    schema: ["type": "array", "items": ["anyOf": [["type": "string"], Volume.fileKeys.schema]]])
 }
 
 extension Volume {
+  private static let optionNames: Set<Substring> = ["ro", "nocopy"]
+
+  fileprivate static let fileKeys = Section("A file whose content is part of the scenario.", Volume("")) {
+    Key("target", \.target, .text, "The absolute path of the file.").required
+    Key("content", \.content, .text, "The content of the file.").required
+    Key("mode", \.mode, .integer(0...0o777), "The permissions of the file, as a decimal number.")
+  } check: { volume, fields throws(ScenarioError) in
+    if !volume.target.hasPrefix("/") { throw try fields.required("target").mismatch(expected: "an absolute path") }
+  }
+
   fileprivate init(reading field: Field) throws(ScenarioError) {
+    guard field.entries == nil else {
+      self = try Self.fileKeys.read(field)
+      return
+    }
     let expected = "TARGET, SOURCE:TARGET or SOURCE:TARGET:ro, with an absolute path as the target"
     var parts = try field.text(expected).split(separator: ":").map(String.init)
-    let isReadOnly = parts.last == "ro"
-    if isReadOnly { parts.removeLast() }
+    let options = Set(parts.last?.split(separator: ",") ?? [])
+    let hasOptions = !options.isEmpty && options.isSubset(of: Self.optionNames)
+    if hasOptions { parts.removeLast() }
     guard parts.count <= 2, let target = parts.popLast(), target.hasPrefix("/") else {
       throw field.mismatch(expected: expected)
     }
     self.init(target)
-    self.isReadOnly = isReadOnly
+    isReadOnly = hasOptions && options.contains("ro")
+    startsEmpty = hasOptions && options.contains("nocopy")
     source = parts.first ?? ""
     guard source.hasPrefix(".") || isHostPath else { return }
     source = try TrustBoundary.current.authorize(
       absolutePath(source, in: field.value.location.directory), namedBy: field)
   }
 
-  fileprivate var text: String { (source.isEmpty ? "" : source + ":") + target + (isReadOnly ? ":ro" : "") }
+  fileprivate var text: String {
+    let options = (isReadOnly ? ["ro"] : []) + (startsEmpty ? ["nocopy"] : [])
+    return [source, target, options.joined(separator: ",")].filter { !$0.isEmpty }.joined(separator: ":")
+  }
 }

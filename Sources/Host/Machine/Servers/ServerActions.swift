@@ -31,6 +31,8 @@ struct OperatorStep: Hashable, Sendable {
   var command = ServerCommand.text("")
   var retries = false
   var signal = Signal.terminate
+  /// The signal of `stop`, or nil for the server's own.
+  var stopSignal: Signal?
   var process: String?
   /// The timeout of `stop`, or the duration of `wait`.
   var time = Nanoseconds.seconds(10)
@@ -41,11 +43,13 @@ struct OperatorStep: Hashable, Sendable {
   var variantName: String?
   var request = HTTPRequest()
 
+  var stop: ServerStop { ServerStop(signal: stopSignal?.number ?? ServerStop.ownSignal, within: time) }
+
   fileprivate var actionKind: ActionStep.Kind {
     switch kind {
     case .run, .signal, .files, .http, .wipe:
       .order(self, endsServer: kind == .signal && signal.requestsTermination)
-    case .stop: .stop(ServerStop(signal: signal.number, within: time))
+    case .stop: .stop(stop)
     case .start: .start(variant: variant)
     case .retire: .retire
     case .wait: .wait(time)
@@ -103,7 +107,8 @@ extension OperatorStep {
 
   fileprivate static func stopKeys() -> [Key<Self>] {
     [
-      Key("signal", \.signal, .word, "The signal used to stop the server, without the `SIG` prefix."),
+      Key("signal", \.stopSignal, .word, "The signal used to stop the server, without the `SIG` prefix.")
+        .otherwise("the server's `stop_signal`"),
       Key(
         "within", \.time, .positiveDuration, "The grace period after which a server that has not stopped is killed."
       ),
@@ -207,7 +212,7 @@ extension OperatorStep {
           return try formats[names.firstIndex(of: name) ?? 0].format.read(inner)
         }
         let stops = steps.filter { $0.kind == .stop }
-        guard stops.allSatisfy({ $0.signal == stops[0].signal && $0.time == stops[0].time }) else {
+        guard stops.allSatisfy({ $0.stop == stops[0].stop }) else {
           throw field.error("the steps stop servers in different ways; use the same `signal` and `within` in each")
         }
         return steps

@@ -15,6 +15,10 @@ extension Format<String> {
     },
     write: CanonicalYAML.quoted, schema: ["type": "string"])
 
+  static func node(_ nodes: [String]) -> Format {
+    text.checked { _, field throws(ScenarioError) in _ = try field.word(of: nodes) }
+  }
+
   static let hostname = text.checked { name, field throws(ScenarioError) in
     let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
     guard isPlain, (1...64).contains(name.count) else { throw field.mismatch(expected: "a hostname") }

@@ -92,6 +92,14 @@ extension ServerSettings.Program {
         "Additional hostnames that resolve to the node.")
       Key("address", \.address, .address, "The node's IPv4 address.")
       Key(
+        "network_of", \.networkOwner, .node(nodes),
+        "The node whose address, localhost and network faults this node shares, as a sidecar does."
+      ).page("reference/containers.md#sidecars")
+      Key(
+        "unsupported", \.missingFeatures, .list("descriptions"),
+        "Features that the node needs but does not get. If it fails even without faults, the run is inconclusive."
+      ).page("reference/containers.md#unsupported-features")
+      Key(
         "control_port", \.controlPort, .integer(1...65_535),
         "The port on localhost through which the node's programs can start, stop and wipe other nodes.")
       Key(
@@ -139,8 +147,15 @@ extension ServerSettings.Program {
       ).written { !$0.processes.isEmpty }.otherwise("none")
       Key("ready", \.readiness, readiness.format, readiness.explanation).listing(readiness).otherwise("none")
         .page("how-to/clusters.md#start")
-      Key("health", \.health, health.format, health.explanation).listing(health).otherwise("none")
+      Key("health", \.declaredHealth, health.format, health.explanation).listing(health).otherwise("from the image")
         .page("how-to/compose.md#health-checks")
+      Key(
+        "image_health", \.usesImageHealth, .flag,
+        "Whether the image's `HEALTHCHECK` applies if `health` is not set."
+      )
+      .written { !$0.usesImageHealth }
+      Key("stop_signal", \.declaredStopSignal, StopSignal.format, "The signal that stops the server gracefully.")
+        .otherwise("from the image, or `TERM`")
       Key(
         "files", \.files, placeholders.files,
         "Files to create in `/data` before `setup` runs, such as `{server.conf: \"id ${number}\"}`. "

@@ -158,7 +158,7 @@ final class ServerNode: HostRole {
     }
     if phase == .settingUp, end == .exited(0) { return try startServer(on: host) }
     // A server that has a health check or has listened is not a job, unless another node waits for it to finish.
-    let isJob = host.lifecycle.isJob(host.index) || !host.history.hasServed && settings.health == nil
+    let isJob = host.lifecycle.isJob(host.index) || !host.history.hasServed && settings.declaredHealth == nil
     let hasWorked = phase == .running && name == nil && end == .exited(0) && isJob
     if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil {
       host.lifecycle.settle(host)
@@ -295,7 +295,7 @@ final class ServerNode: HostRole {
 
   private func runChecks(on host: MachineHost) throws {
     try checkHealth(on: host)
-    if !host.history.hasServed, settings.health == nil, host.network.stack.acceptsConnections {
+    if !host.history.hasServed, settings.declaredHealth == nil, host.network.stack.acceptsConnections {
       host.history.recordListening()
     }
     if let end = settlesAt {
@@ -329,6 +329,7 @@ final class ServerNode: HostRole {
       host.stepObservations.health.append(result.failure)
       if result.failure == nil {
         awaitsHealth = false
+        if settings.declaredHealth == nil { settlesAt = nil }
         host.history.recordPassedHealthCheck(isJob: host.lifecycle.isJob(host.index))
       }
     }
@@ -359,8 +360,7 @@ final class ServerNode: HostRole {
   }
 
   private func send(_ number: Int32, to process: any HostedProcess, on host: MachineHost) {
-    let name = OperatorStep.Signal.allCases.first { $0.number == number }?.rawValue ?? ""
-    host.note("an action sends SIG\(name) to \(process.signal(number))")
+    host.note("an action sends SIG\(StopSignal(number: number).name) to \(process.signal(number))")
   }
 
   private func begin(_ stop: ServerStop, on host: MachineHost) {
@@ -368,7 +368,11 @@ final class ServerNode: HostRole {
     case .stopping, .stopped: return
     // An interrupted setup runs again at the next start.
     case .new, .settingUp, .finished: processes = []
-    case .running: for (_, process) in processes { send(stop.signal, to: process, on: host) }
+    case .running:
+      for (name, process) in processes {
+        let own = name == nil ? settings.stopSignal : .terminate
+        send(stop.signal == ServerStop.ownSignal ? own.number : stop.signal, to: process, on: host)
+      }
     }
     check = nil
     lateCheck = nil

@@ -51,12 +51,16 @@ extension ServerSettings {
     var shufflesThreads = false
     var onExit = Exit.violation
     var container = ContainerSettings()
-    var health: Health?
+    var declaredHealth: Health?
+    var usesImageHealth = true
+    var declaredStopSignal: StopSignal?
     /// The `depends_on` conditions, keyed by node name.
     var dependencies: [String: Condition] = [:]
     var hostname: String?
     var aliases: [String] = []
     var address: UInt32?
+    var networkOwner: String?
+    var missingFeatures: [String] = []
     var allowedCrashes: [TextPattern] = []
     var leader: Leadership?
     var highlight: TextPattern?
@@ -67,6 +71,19 @@ extension ServerSettings {
     var toxiproxy: ToxiproxySettings?
     var client = Client()
     private(set) var isClient = false
+
+    /// The health check of the scenario, or else that of the image.
+    var health: Health? {
+      guard declaredHealth == nil, usesImageHealth else { return declaredHealth }
+      return container.image?.healthCommand.map { Health(command: .list($0.map(\.escapingPlaceholders))) }
+    }
+
+    var stopSignal: StopSignal {
+      declaredStopSignal ?? container.image.flatMap { StopSignal($0.stopSignal) } ?? .terminate
+    }
+
+    /// The names that resolve to the node, besides its own. A sidecar's hostname is that of another node.
+    var otherNames: [String] { (networkOwner == nil ? [hostname].compactMap(\.self) : []) + aliases }
 
     /// Returns the server command, followed by the commands of the additional processes.
     func commands(expandingLists expand: (String) -> String = { $0.replacingLists { _ in "list" } }) -> [(

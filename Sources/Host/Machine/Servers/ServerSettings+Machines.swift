@@ -1,5 +1,6 @@
 import FaultlineLanguage
 import FaultlineProcesses
+import FaultlineScenarioLanguage
 import FaultlineSystem
 
 /// Builds the file systems of the simulated machines and checks their requirements on the host.
@@ -9,16 +10,8 @@ extension ServerSettings {
     nodes.indices.map(program(of:)) + variants.flatMap(\.programs) + clients.map(\.program)
   }
 
-  /// The sources of the directory volumes that one node can write and another can read.
-  private var sharedVolumes: Set<String> {
-    let uses = nodes.indices.flatMap { node in program(of: node).container.volumes.map { (node: node, volume: $0) }
-    }
-    let shared = Dictionary(grouping: uses, by: \.volume.source).filter { source, uses in
-      let isFile =
-        uses[0].volume.isHostPath && CommandResolver.exists(source) && !CommandResolver.exists(source + "/.")
-      return !source.isEmpty && !isFile && Set(uses.map(\.node)).count > 1 && !uses.allSatisfy(\.volume.isReadOnly)
-    }
-    return Set(shared.keys)
+  private var volumeSharing: VolumeSharing {
+    VolumeSharing(nodes.indices.map { program(of: $0).container.volumes })
   }
 
   func machine(for program: Program, named name: String = "", hosts: [(name: String, ip: UInt32)] = []) throws
@@ -38,14 +31,18 @@ extension ServerSettings {
     }
     var options = ContainerFiles.LayoutOptions(try ContainerImage.at(source))
     _ = try options.image.account(program.container.user ?? options.image.user)
-    options.volumes = program.container.volumes
+    options.volumes = program.container.volumes.map { volume in
+      var volume = volume
+      volume.content = volume.content.map { secrets.revealed(in: $0).replacingBytes(of: "${dollar}", with: "$") }
+      return volume
+    }
     for path in mounts + (suite?.mounts ?? []) {
       var volume = Volume(path)
       volume.source = resolvedPath(path) ?? path
       volume.isReadOnly = true
       options.volumes.append(volume)
     }
-    options.shared = sharedVolumes
+    options.shared = volumeSharing.sources
     options.temporary = program.container.temporary
     options.workingDirectory = program.container.directory ?? options.image.directory
     var machine = MachineImage(name: name, hosts: hosts, mounts: scenario, privileges: privileges)
@@ -98,27 +95,25 @@ extension ServerSettings {
       var notes = files.unprotected.filter { !mounts.contains($0) }.map {
         "programs can write to their copy of \($0), although the volume is declared read-only"
       }
-      for volume in program.container.volumes where !volume.isReadOnly && !volume.source.isEmpty {
-        let users = nodes.indices.count {
-          self.program(of: $0).container.volumes.contains { $0.source == volume.source }
-        }
-        guard users > 1, !files.shares(volume.source) else { continue }
-        notes.append("other nodes do not see changes to \(volume.target), because each node has its own copy")
+      notes += unsharedVolumes(of: node).map {
+        "other nodes do not see changes to \($0.target), because each node has its own copy"
       }
-      if program.health == nil, !image.healthTest.isEmpty {
-        let test = CanonicalYAML.list(image.healthTest.map(CanonicalYAML.quoted))
-        notes.append(
-          "the HEALTHCHECK of the image has no effect; declare it in a Compose file as `healthcheck: {test: \(test)}`"
-        )
-      }
-      if !["TERM", "15"].contains(image.stopSignal.trimmingPrefix("SIG")) {
-        notes.append(
-          "the STOPSIGNAL \(quoted(image.stopSignal)) of the image has no effect; set `signal` on the `stop` fault"
-        )
+      if program.declaredStopSignal == nil, StopSignal(image.stopSignal) == nil {
+        notes.append("the STOPSIGNAL \(quoted(image.stopSignal)) of the image is unknown, so SIGTERM is used")
       }
       for note in notes { owners[note, default: []].append(name) }
     }
     return owners.map { "\($1.joined(separator: ", ")): \($0)" }.sorted()
+  }
+
+  /// Returns the volumes that the node should share with other nodes, but cannot.
+  private func unsharedVolumes(of node: Int) -> [Volume] {
+    guard case let program = program(of: node), let files = try? machine(for: program).container else { return [] }
+    let sharing = volumeSharing
+    let shared = sharing.sources
+    return program.container.volumes.filter { !files.shares($0.source) }.filter {
+      shared.contains($0.source) || !$0.isReadOnly && sharing.nodes(seeing: $0.source).count > 1
+    }
   }
 
   /// The reason why the servers cannot run on this host, or nil if they can. Loads the images into the cache as a
@@ -212,5 +207,25 @@ extension ServerSettings {
         : "there is no program \(quoted(name)) in \(path); install it"
     }
     return nil
+  }
+}
+
+extension ServerSettings: IncompletelySupported {
+  package func missingFeatures(affecting node: Int?) -> [String] {
+    var affecting = Set(nodes.indices)
+    if let node, nodes.indices.contains(node) {
+      affecting = [node]
+      for _ in nodes {
+        affecting.formUnion(affecting.flatMap { program(of: $0).dependencies.keys.compactMap(nodes.firstIndex) })
+      }
+    }
+    let declared = affecting.sorted().flatMap { program(of: $0).missingFeatures }
+    let sharing = volumeSharing
+    let unshared = nodes.indices.flatMap { writer in
+      unsharedVolumes(of: writer).filter { !affecting.isDisjoint(with: sharing.nodes(seeing: $0.source)) }.map {
+        "sharing \($0.target) of \(nodes[writer]) with other nodes"
+      }
+    }
+    return Set(declared + unshared).sorted()
   }
 }

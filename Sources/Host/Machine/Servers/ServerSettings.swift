@@ -44,6 +44,9 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   func program(of node: Int) -> Program { overrides[node] ?? program }
   func members(of role: String) -> [Int] { nodes.indices.filter { Hosts.role(of: nodes[$0]) == role } }
 
+  /// The node whose network each sidecar shares, keyed by node index.
+  var networkOwners: [Int: Int] { overrides.compactMapValues { $0.networkOwner.flatMap(nodes.firstIndex) } }
+
   /// Whether the cluster has a startup phase: readiness or health checks, `init` commands, or dependencies.
   var hasStartUp: Bool {
     initialization != nil
@@ -88,7 +91,11 @@ extension ServerSettings: ProcessSettings {
   }
 
   package var findsLeader: Bool { nodes.indices.contains { program(of: $0).leader != nil } }
-  package var hasHealthChecks: Bool { nodes.indices.contains { program(of: $0).health != nil } }
+  package var hasHealthChecks: Bool {
+    let programs = nodes.indices.map(program(of:))
+    // The first test needs no images.
+    return programs.contains { $0.declaredHealth != nil } || programs.contains { $0.health != nil }
+  }
   package var runsCommands: Bool { true }
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
@@ -111,6 +118,9 @@ extension ServerSettings: ProcessSettings {
     }
     if let address = settings.address, overrides.values.count(where: { $0.address == address }) > 1 {
       throw (field.inner("address") ?? field).mismatch(expected: "an address that no other node has")
+    }
+    if let sidecar = field.inner("network_of"), networkOwners.values.contains(where: networkOwners.keys.contains) {
+      throw sidecar.mismatch(expected: "a node that has its own network")
     }
     let role = Hosts.role(of: nodes[node.index])
     var awaited = settings.after
@@ -240,10 +250,11 @@ extension ServerSettings: ProcessSettings {
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<
     MachineProgram
   > {
-    let cluster = MachineCluster(
+    var cluster = MachineCluster(
       names: scenario.processNames, nodes: nodes.count, fixed: overrides.compactMapValues(\.address))
+    cluster.networkOwners = networkOwners
     let addresses = cluster.names.enumerated().flatMap { index, name in
-      let others = overrides[index].map { [$0.hostname].compactMap { $0 } + $0.aliases } ?? []
+      let others = overrides[index]?.otherNames ?? []
       return ([name] + Set(others).subtracting([name]).sorted()).map { (name: $0, ip: cluster.ip(of: index)) }
     }
     let template = TemplateRun((try? templates()) ?? [], in: scenario, seed: seed)
@@ -259,6 +270,7 @@ extension ServerSettings: ProcessSettings {
       return MachineHost(index, kind, configuration, lifecycle)
     }
     lifecycle.register(hosts)
+    SharedNetwork.connect(hosts, owners: cluster.networkOwners)
     lifecycle.healing = healingRun(in: scenario)
     lifecycle.suite = scenario.workload?.isSuite == true ? SuiteRun(scenario, self) : nil
     for client in hosts.dropFirst(nodes.count) { client.network.publishedPorts = publishedPorts(in: cluster) }
@@ -293,6 +305,7 @@ extension ServerSettings: ProcessSettings {
     }
     plan.startUp = lifecycle.startUp
     plan.absent = absent
+    plan.faults = plan.faults.map { $0.redirected(toOwners: cluster.networkOwners) }
     return plan
   }
 

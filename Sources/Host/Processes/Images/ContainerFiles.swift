@@ -5,18 +5,6 @@ import FaultlineSystem
 import Foundation
 import Synchronization
 
-/// A directory or file that is mounted into a container and is not part of its image.
-package struct Volume: Hashable, Sendable {
-  /// The volume name or an absolute host path. Empty for an anonymous volume.
-  package var source = ""
-  package var target: String
-  package var isReadOnly = false
-
-  package init(_ target: String) { self.target = target }
-
-  package var isHostPath: Bool { source.hasPrefix("/") }
-}
-
 /// The layout of a container image and its volumes in a machine's file system.
 ///
 /// Only the files in a machine's root file system are on its simulated disk, but copying a whole image would take
@@ -45,7 +33,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     "/etc", "/var/lib", "/var/log", "/tmp", "/run", MachineImage.workingDirectory,
   ]
   /// Paths that the machine provides itself, overriding the image.
-  static let reservedPaths =
+  package static let reservedPaths =
     [
       "/dev", "/proc", "/sys", "/scenario", VT_LIBRARY_PATH, MachineImage.assertionDirectory, "/etc/hosts",
       "/etc/hostname", "/etc/resolv.conf",
@@ -58,7 +46,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   private(set) var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
   /// The files that are copied to a machine's disk to initialize it when it is empty.
   private(set) var copies: [NodeDirectory.SavedFile] = []
-  /// The initial files of each shared volume, keyed by source.
+  /// The initial files of each shared volume, keyed by its outermost source. See `sharedRoot`.
   private(set) var sharedCopies: [String: [NodeDirectory.SavedFile]] = [:]
   /// The files of each read-only volume, keyed by target path. The top-level entry of each volume is named `copy`.
   private(set) var readOnlyCopies: [String: [NodeDirectory.SavedFile]] = [:]
@@ -67,7 +55,10 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   /// The volumes, keyed by target path with symlinks resolved.
   private(set) var volumes: [String: Volume] = [:]
   private var temporary: Set<String> = []
+  /// The sources that this machine shares with others.
   private var shared: Set<String> = []
+  /// The sources that any machines share.
+  private(set) var allShared: Set<String> = []
   /// The paths that must exist on the disk, including all of their parent directories. Some of these paths serve
   /// only as mount points.
   private var requiredPaths: Set<String> = []
@@ -97,14 +88,17 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     }
     image = options.image
     shared = options.shared
+    allShared = options.shared
     for volume in options.image.volumes.map(Volume.init) + options.volumes {
-      volumes[try resolved(volume.target)] = volume
+      let target = try resolved(volume.target)
+      // An empty directory must not replace a file such as /etc/passwd.
+      if volume.startsEmpty, FileTree.status(of: options.image.files.root + target)?.isFile == true { continue }
+      volumes[target] = volume
     }
     // The machine would write its own files into these directories, so they cannot be shared.
     shared.subtract(["/etc", "/run"].compactMap { volumes[$0]?.source })
-    // Only a directory on the disk can contain a nested volume. Such a host directory is usually a service's source
-    // code.
-    shared.subtract(volumes.filter { $1.isHostPath && hasVolume(below: $0) }.map(\.value.source))
+    // Only a directory on the disk can contain a nested volume. Such a directory is usually a service's source code.
+    shared.subtract(volumes.filter { hasVolume(below: $0.key) }.map(\.value.source))
     temporary = Set(
       try options.temporary.filter { $0 != "/dev/shm" }.map(resolved).filter { !hasVolume(below: $0) })
     let directories = Self.defaultDirectories + [options.image.files.resolve(options.workingDirectory) ?? "/"]
@@ -127,6 +121,11 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   }
 
   package func shares(_ source: String) -> Bool { shared.contains(source) }
+
+  /// Returns the outermost shared source that contains `source`, or nil if this machine does not share `source`.
+  func sharedRoot(of source: String) -> String? {
+    shares(source) ? allShared.filter(source.isWithin).min { $0.utf8.count < $1.utf8.count } : nil
+  }
 
   /// Returns the names of the entries that `directory` must contain to hold the volumes and other required paths.
   func addedNames(in directory: String) -> [String] {
@@ -156,16 +155,31 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   private func layOut(_ found: String?, at path: String, in outer: Volume?) throws {
     let ownVolume = volumes[path]
     let volume = volumes[path] ?? outer
-    let hostSource = (ownVolume?.isHostPath == true ? ownVolume?.source : found) ?? ""
+    let fromImage = ownVolume?.startsEmpty == true ? nil : found
+    let hostSource = (ownVolume?.isHostPath == true ? ownVolume?.source : fromImage) ?? ""
     let status = FileTree.status(of: hostSource)
     let isDirectory = status?.isDirectory == true
-    if temporary.contains(path) || shared.contains(ownVolume?.source ?? "") {
-      guard !hasVolume(below: path) else {
-        throw ProcessError(description: "cannot mount a volume inside the shared or temporary path \(path)")
+    if temporary.contains(path) { return entries.append((VT_TEMPORARY, path, "")) }
+    if let ownVolume, let root = sharedRoot(of: ownVolume.source) {
+      let origin = ownVolume.isHostPath ? root : root == ownVolume.source ? hostSource : ""
+      if sharedCopies[root, default: []].isEmpty {
+        let hasFiles = FileTree.status(of: origin)?.isDirectory == true
+        sharedCopies[root] =
+          hasFiles ? Array(try copy(origin, to: "", isWritable: ownVolume.isHostPath).dropFirst()) : []
       }
-      guard let ownVolume, !temporary.contains(path) else { return entries.append((VT_TEMPORARY, path, "")) }
-      sharedCopies[ownVolume.source] = isDirectory ? Array(try copy(hostSource, to: "").dropFirst()) : []
       return entries.append((ownVolume.isReadOnly ? VT_MOUNT : VT_SHARED, path, ""))
+    }
+    if let ownVolume, let content = ownVolume.content {
+      guard canMount(at: path) else {
+        throw ProcessError(description: "the volume at \(path) is a file; expected a directory")
+      }
+      // Root can write to the file whatever its mode, but programs only appear to be root.
+      return copies.append(
+        .init(path, mode: S_IFREG | ownVolume.mode | S_IRUSR | S_IWUSR, SparseBytes(Array(content.utf8))))
+    }
+    if let ownVolume, ownVolume.isReadOnly, ownVolume.startsEmpty, canMount(at: path) {
+      readOnlyCopies[path] = [.init("copy", mode: S_IFDIR | 0o755, SparseBytes())]
+      return entries.append((VT_MOUNT, path, ""))
     }
     // Mount a copy, because programs may lack permission to read the host files.
     if ownVolume?.isReadOnly == true, status != nil, canMount(at: path), Self.isSmall(hostSource) {
@@ -182,7 +196,10 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     guard canMount(at: path) else {
       throw ProcessError(description: "the volume at \(path) is the file \(hostSource); expected a directory")
     }
-    if volume?.isReadOnly == false || Self.isSmall(hostSource) { return copies += try copy(hostSource, to: path) }
+    if volume?.isReadOnly == false || Self.isSmall(hostSource) {
+      return copies += try copy(
+        hostSource, to: path, isWritable: volume?.isHostPath == true && volume?.isReadOnly == false)
+    }
     entries.append((isDirectory && volume == nil ? VT_OVERLAY : VT_MOUNT, path, hostSource))
   }
 
@@ -208,22 +225,30 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     return !status.isDirectory || names(in: hostSource).allSatisfy { fits("\(hostSource)/\($0)", &budget) }
   }
 
-  private func copy(_ hostSource: String, to path: String) throws -> [NodeDirectory.SavedFile] {
+  /// - Parameter isWritable: whether to add write permission. Root would not need it, but programs only appear to be
+  ///   root.
+  private func copy(_ hostSource: String, to path: String, isWritable: Bool = false) throws -> [NodeDirectory
+    .SavedFile]
+  {
     guard Self.fits(hostSource, &remainingBudget) else {
       throw ProcessError(
         description:
           "copying \(hostSource) would exceed the limit of 512 MiB or 50,000 files per run; make its volume read-only"
       )
     }
-    return try Self.read(hostSource, as: path)
+    return try Self.read(hostSource, as: path, adding: isWritable ? S_IWUSR : 0)
   }
 
   /// Reads a host file or directory tree into memory, skipping devices, pipes and sockets.
-  private static func read(_ hostSource: String, as path: String) throws -> [NodeDirectory.SavedFile] {
+  private static func read(_ hostSource: String, as path: String, adding permissions: mode_t) throws
+    -> [NodeDirectory.SavedFile]
+  {
     guard let status = FileTree.status(of: hostSource) else { return [] }
     if status.isDirectory {
-      let inner = try names(in: hostSource).flatMap { try read("\(hostSource)/\($0)", as: "\(path)/\($0)") }
-      return [.init(path, mode: status.st_mode, SparseBytes())] + inner
+      let inner = try names(in: hostSource).flatMap {
+        try read("\(hostSource)/\($0)", as: "\(path)/\($0)", adding: permissions)
+      }
+      return [.init(path, mode: status.st_mode | permissions, SparseBytes())] + inner
     }
     guard status.isFile else {
       return FileTree.target(of: hostSource).map {
@@ -236,7 +261,8 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
       throw ProcessError(description: "cannot read \(hostSource): \(String(cString: strerror(errno)))")
     }
     defer { close(file) }
-    var copy = NodeDirectory.SavedFile(path, mode: status.st_mode & ~0o6000, NodeDirectory.content(of: file))
+    var copy = NodeDirectory.SavedFile(
+      path, mode: status.st_mode & ~0o6000 | permissions, NodeDirectory.content(of: file))
     // Python bytecode is valid only while its source keeps the same modification time.
     if hostSource.hasSuffix(".py"),
       FileTree.status(of: (hostSource as NSString).deletingLastPathComponent + "/__pycache__") != nil

@@ -26,8 +26,8 @@ package struct ContainerImage: Hashable, Sendable {
   package let user: String
   package let directory: String
   package let volumes: [String]
-  /// The health check: `CMD` or `CMD-SHELL` followed by arguments. Empty if the image has none.
-  package let healthTest: [String]
+  /// The program and arguments of the health check, or nil if the image has none.
+  package let healthCommand: [String]?
   package let stopSignal: String
 
   /// Returns the image, fetching and unpacking it if it is not cached.
@@ -60,10 +60,11 @@ package struct ContainerImage: Hashable, Sendable {
     user = settings?["User"]?.text ?? ""
     directory = "/" + (settings?["WorkingDir"]?.text ?? "").trimmingPrefix("/")
     volumes = settings?["Volumes"]?.map?.keys.sorted() ?? []
-    stopSignal = settings?["StopSignal"]?.text ?? "SIGTERM"
+    stopSignal = settings?["StopSignal"]?.text.flatMap { $0.isEmpty ? nil : $0 } ?? "SIGTERM"
     let original = try? Value(json: [UInt8](Data(contentsOf: cacheEntry.appending(path: "original.json"))))
     let test = original?["config"]?["Healthcheck"]?["Test"]?.list?.compactMap(\.text) ?? []
-    healthTest = test.first == "NONE" ? [] : test
+    let shell = test.first == "CMD-SHELL" ? ["/bin/sh", "-c"] : []
+    healthCommand = test.count > 1 && test.first != "NONE" ? shell + test.dropFirst() : nil
   }
 
   /// Resolves `user` or `user:group` in the image. Each part is a name or a numeric ID, and an empty string means

@@ -11,7 +11,11 @@ import Foundation
 ///     stamps/NAME        a fingerprint of the source at that time
 ///     work/              scratch space for the holder of the cache lock
 package struct ImageCache {
-  private enum Kind { case reference, engine, archive, layout, root }
+  private enum Kind: Equatable { case reference, engine(ContainerEngine), archive, layout, root }
+
+  /// The prefix of a tool's command line. A tool has its own process group, and would otherwise keep running after
+  /// Ctrl-C.
+  static var toolWrapper: [String] { CommandResolver.resolve(["setpriv", "--pdeathsig=KILL"], in: "/dev") ?? [] }
 
   package static var directory: String {
     let variables = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
@@ -30,9 +34,9 @@ package struct ImageCache {
     self.source = source
     guard let path = imagePath(of: source) else {
       // A locally built image is not in any registry.
-      let local = try? Self.run(["docker", "image", "inspect", "--format", "{{.Id}}", "--", source])
-      kind = local == nil ? .reference : .engine
-      stamp = source + (local ?? "")
+      let local = ContainerEngine.find(source)
+      kind = local.map { .engine($0.engine) } ?? .reference
+      stamp = source + (local?.id ?? "")
       return
     }
     guard CommandResolver.exists(path) else { throw ProcessError(description: "no such file or directory") }
@@ -142,8 +146,8 @@ package struct ImageCache {
   /// health check.
   private func fetch() throws -> String {
     var address = kind == .layout ? "oci:\(source)" : "docker://\(source)"
-    if kind == .engine {
-      _ = try tool("docker", "save", "--output", "\(work)/saved", "--", source)
+    if case .engine(let engine) = kind {
+      try engine.save(source, to: "\(work)/saved")
       address = "docker-archive:\(work)/saved"
     }
     if kind == .archive {
@@ -213,10 +217,8 @@ package struct ImageCache {
       throw ProcessError(
         description: "\(arguments[0]) is required; install it (on Debian: sudo apt-get install skopeo umoci)")
     }
-    // The tool has its own process group, and would otherwise keep running after Ctrl-C.
-    let wrapper = CommandResolver.resolve(["setpriv", "--pdeathsig=KILL"], in: "/dev") ?? []
     let child = try ChildProcess(
-      wrapper + program + arguments.dropFirst(), errors: .kept,
+      toolWrapper + program + arguments.dropFirst(), errors: .kept,
       environment: environment.merging(["LC_ALL": "C"]) { $1 })
     let output = child.rest()
     guard child.wait().status != 0 else { return output }

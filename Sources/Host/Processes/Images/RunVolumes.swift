@@ -1,13 +1,15 @@
 import CFaultlineTracer
 import FaultlineStorage
+import FaultlineSystem
 import Foundation
 
 /// A volume shared by several machines. Each machine sees the others' changes immediately, like containers that
 /// share a page cache.
 package final class SharedVolume {
   fileprivate let name: String
+  private let source: String
   /// The volume's path in the volume store.
-  fileprivate let location: String
+  private let location: String
   package let disk: HostedDisk
   /// Whether a program synced any file in the volume.
   var hasData = false
@@ -15,9 +17,30 @@ package final class SharedVolume {
   private var hasLostPower = false
 
   fileprivate init(_ source: String, _ disk: HostedDisk, at location: String) {
+    self.source = source
     self.location = location
     name = String(source.split(separator: "/").last ?? "")
     self.disk = disk
+  }
+
+  /// Returns the path in the volume store of a source within this volume. Creates it as a directory if it is
+  /// missing, as Docker does.
+  fileprivate func location(of inner: String) throws -> String {
+    guard inner != source else { return location }
+    let failure = ProcessError(description: "cannot mount \(inner); expected a file or directory in \(source)")
+    // A program may have replaced a part of the path with a symlink, which must not lead out of the volume.
+    let files = FileTree(disk.directory.path)
+    guard let path = files.resolve(inner.pathParts.dropFirst(source.pathParts.count).joined(separator: "/")) else {
+      throw failure
+    }
+    guard FileTree.status(of: files.root + path) == nil else { return location + path }
+    var parent = files.root
+    for name in path.pathParts {
+      parent += "/" + name
+      guard FileTree.status(of: parent) != nil || makeProgramDirectory(parent) else { throw failure }
+    }
+    disk.makeDurable()
+    return location + path
   }
 
   /// Whether the volume's crash safety went untested. This happens if the volume had unsynced changes at a power
@@ -71,17 +94,22 @@ package final class RunVolumes {
       directory.restore(copies)
       image.volumePaths[path] = location + "/copy"
     }
-    return try files.sharedCopies.sorted { $0.key < $1.key }.map { source, copies in
-      let volume = try shared[source] ?? makeVolume(source, model: model)
-      shared[source] = volume
-      for (path, use) in files.volumes where use.source == source {
-        image.volumePaths[path] = volume.location
-      }
+    return try files.sharedCopies.sorted { $0.key < $1.key }.compactMap { root, copies in
+      let isNew = shared[root] == nil
+      let volume = try shared[root] ?? makeVolume(root, model: model)
+      shared[root] = volume
       if !copies.isEmpty, FileTree.names(in: volume.disk.directory.path).isEmpty {
         volume.disk.directory.restore(copies)
         volume.disk.makeDurable()
       }
-      return volume
+      // Create the directories of all machines now, because doing so later makes unsynced changes durable.
+      for source in files.allShared.sorted() where isNew && source.isWithin(root) {
+        _ = try volume.location(of: source)
+      }
+      let mounts = files.volumes.filter { files.sharedRoot(of: $0.value.source) == root }.sorted { $0.key < $1.key }
+      for (path, mount) in mounts { image.volumePaths[path] = try volume.location(of: mount.source) }
+      // Reading a configuration file from a project's directory must not protect all of it from power losses.
+      return mounts.allSatisfy { $1.isReadOnly && VolumeSharing.isHostFile($1.source) } ? nil : volume
     }
   }
 
@@ -96,8 +124,14 @@ package final class RunVolumes {
     directories += 1
     let location = "\(MachineImage.workingDirectory)/\(directories)"
     let path = store.root + location
-    guard mkdir(path, 0o755) == 0, chmod(path, 0o755) == 0 else { vt_fail("creating a volume") }
-    if geteuid() == 0 { chown(path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
+    guard makeProgramDirectory(path) else { vt_fail("creating a volume") }
     return (NodeDirectory(path: path), location)
   }
+}
+
+/// Creates a directory that programs can write to. Returns false on failure.
+private func makeProgramDirectory(_ path: String) -> Bool {
+  guard mkdir(path, 0o755) == 0, chmod(path, 0o755) == 0 else { return false }
+  if geteuid() == 0 { chown(path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
+  return true
 }

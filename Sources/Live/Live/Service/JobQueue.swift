@@ -100,7 +100,7 @@ package actor JobQueue {
   }
 
   private static let keysWithFiles: [Substring] = [
-    "extends", "file", "compose", "services", "volumes", "variables",
+    "extends", "file", "compose", "services", "include", "volumes", "variables",
   ]
 
   /// Returns the first YAML map entry, at any depth, that would make the scenario reader open a file. Checks every
