@@ -180,7 +180,7 @@ let host: [Target] = [
   .target(name: module("CClients"), path: "Sources/Host/CClients"),
   target("Host/Processes", "Primitives Language Node System Sockets Storage Engine Scenarios CTracer"),
   target("Host/Machine", "Compression Processes Healing Groups ScenarioLanguage CClients", exclude: ["Clients"]),
-  target("Host/Compose", "Primitives Language System Workloads ScenarioLanguage"),
+  target("Host/Compose", "Primitives Language System Workloads ScenarioLanguage Processes"),
 ]
 
 let programs: [Target] = [

@@ -18,7 +18,8 @@ extension ComposeFile {
       }
       text = variables.revealed(text).replacing("/tcp", with: "")
       guard !text.contains("/") else {
-        ignore("ports other than TCP", in: service.name)
+        warnings.replace(
+          "the published port \(text)", port, in: service.name, by: "has no effect, because it is not TCP")
         continue
       }
       let parts = text.split(separator: ":", omittingEmptySubsequences: false).suffix(2)
@@ -37,6 +38,50 @@ extension ComposeFile {
     let ends = text.split(separator: "-").map { UInt16($0) ?? 0 }
     guard let low = ends.first, let high = ends.last, ends.count <= 2, low > 0, low <= high else { return nil }
     return low...high
+  }
+
+  /// Returns the service that `network_mode` names, or nil if it names none.
+  func sharedService(of service: Service) throws(ScenarioError) -> Service? {
+    guard let field = service.field.given("network_mode") else { return nil }
+    let parts = try field.text("a network mode").split(separator: ":", maxSplits: 1).map(String.init)
+    guard parts.count == 2, ["service", "container"].contains(parts[0]) else { return nil }
+    let found = services.first { other in
+      parts[1] == (parts[0] == "service" ? other.name : try? other.field.given("container_name")?.text(""))
+    }
+    guard let found, !found.nodes.isEmpty else {
+      throw field.mismatch(expected: "a service of this project that starts")
+    }
+    return found
+  }
+
+  /// Translates `network_mode`.
+  mutating func shareNetwork(of service: Service, replica: Int, in keys: inout [String: Tree]) throws(ScenarioError)
+  {
+    guard let field = service.field.given("network_mode") else { return }
+    var owner = service
+    var visited = [service.name]
+    while let next = try sharedService(of: owner) {
+      guard !visited.contains(next.name) else {
+        throw field.error("the services share each other's networks; expected no cycle")
+      }
+      visited.append(next.name)
+      owner = next
+    }
+    func usesHost(_ service: Service) -> Bool { (try? service.field.given("network_mode")?.text("")) == "host" }
+    let mode = try field.text("a network mode")
+    if usesHost(owner) {
+      // The others have no network until the owner starts.
+      let members = services.filter { usesHost($0) && !$0.nodes.isEmpty }
+      owner = members.first { $0.field.given("depends_on") == nil } ?? members.first ?? owner
+      let consequence = "is replaced by one address and localhost for all services with this mode"
+      if mode == "host" { warnings.replace("network_mode: host", field, in: service.name, by: consequence) }
+    } else if owner.name == service.name {
+      if mode == "none" { warnings.replace("network_mode: none", field, in: service.name, by: "has no effect") }
+      return
+    }
+    guard let node = owner.nodes.first, node != service.nodes[replica - 1] else { return }
+    keys["network_of"] = Tree(node, at: field.value.location)
+    keys["hostname"] = owner.field.given("hostname")?.value ?? Tree(node, at: field.value.location)
   }
 
   /// Returns the `toxiproxy` section if the service is a Toxiproxy server, which Faultline replaces by its own.
@@ -64,12 +109,12 @@ extension ComposeFile {
   /// Reads the JSON file that a service has mounted at `path`.
   private mutating func configuration(at path: String, of service: Service) throws(ScenarioError) -> Tree {
     for volume in service.field.given("volumes")?.elements ?? [] {
-      let parts = try parts(of: volume).map(variables.revealed)
-      guard parts.count > 1, case let target = absolutePath(parts[1], in: "/"), path.isWithin(target) else {
+      let mount = try ComposeMounts.Mount(volume)
+      guard mount.isHostPath, case let target = absolutePath(mount.target, in: "/"), path.isWithin(target) else {
         continue
       }
-      let file = try volume.element(Tree(parts[0] + path.dropFirst(target.count), at: volume.value.location))
-        .hostPath()
+      let file = try paths.hostPath(
+        volume.element(Tree(mount.source + path.dropFirst(target.count), at: volume.value.location)))
       if let tree = try YAMLTree.read(text: SourceText.read(path: file), file: file) { return tree }
     }
     throw service.field.error("no volume has the Toxiproxy configuration \(quoted(path)); expected a bind mount")

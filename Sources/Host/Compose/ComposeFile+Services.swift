@@ -8,6 +8,7 @@ extension ComposeFile {
   /// and all ports are open.
   private static let supportedKeys = """
     image build command entrypoint environment env_file user working_dir hostname container_name volumes tmpfs configs secrets \
+    network_mode stop_signal \
     healthcheck depends_on restart networks links deploy scale profiles labels init expose ports
     """.split(separator: " ").map(String.init)
 
@@ -15,29 +16,29 @@ extension ComposeFile {
   mutating func server(for service: Service, replica: Int, images: Field?) throws(ScenarioError) -> Tree {
     let field = service.field
     let location = field.value.location
-    if let mode = field.inner("network_mode"), try mode.text("bridge") != "bridge" {
-      throw mode.mismatch(expected: "bridge, because each service is a host of the simulated network")
-    }
     for (key, inner) in field.entries ?? []
     where key != "x-faultline" && nearest(to: key, among: ["x-faultline"]) != nil {
       throw inner.keyError("unknown key; did you mean 'x-faultline'?")
     }
-    if (try? field.inner("deploy")?.inner("mode")?.text(""))?.hasSuffix("job") == true {
-      ignore("deploy.mode", in: service.name)
+    if let mode = field.inner("deploy")?.inner("mode"), (try? mode.text(""))?.hasSuffix("job") == true {
+      warnings.ignore("deploy.mode", mode, in: service.name)
     }
-    ignore(keysOf: field, "", besides: Self.supportedKeys, in: service.name)
-    ignore(
+    warnings.ignore(keysOf: field, "", besides: Self.supportedKeys, in: service.name)
+    warnings.ignore(
       keysOf: field.inner("deploy"), "deploy.", besides: ["replicas", "mode", "restart_policy"], in: service.name)
     var keys = ["depends_on": try dependencies(of: service), "ports": try publishedPorts(of: service)]
     try addNames(of: service, replica: replica, to: &keys)
+    try shareNetwork(of: service, replica: replica, in: &keys)
     if let toxiproxy = try toxiproxy(of: service), images?.inner(service.name) == nil {
       keys["toxiproxy"] = toxiproxy
       return Tree(keys, at: location)
     }
     keys["image"] = try image(of: service, images)
     keys["on_exit"] = try restartPolicy(of: service)
-    for (own, key) in ["user": "user", "workdir": "working_dir", "hostname": "hostname"] {
-      keys[own] = field.given(key)?.value
+    for (own, key) in [
+      "user": "user", "workdir": "working_dir", "hostname": "hostname", "stop_signal": "stop_signal",
+    ] {
+      keys[own] = field.given(key)?.value ?? keys[own]
     }
     if let words = try field.given("entrypoint")?.words(&variables) {
       keys["entrypoint"] = Tree(words, at: location)
@@ -45,11 +46,19 @@ extension ComposeFile {
     if let words = try field.given("command")?.words(&variables), !words.isEmpty {
       keys["command"] = Tree(words, at: location)
     }
-    keys["environment"] = try environment(of: field)
+    keys["environment"] = try environment(of: service)
     keys["health"] = try health(of: service)
-    if isJob(service), keys.removeValue(forKey: "health") != nil { ignore("healthcheck", in: service.name) }
+    if isJob(service), let check = field.given("healthcheck"), keys.removeValue(forKey: "health") != nil {
+      warnings.ignore("healthcheck", check, in: service.name)
+    }
+    if keys["health"] == nil, try disablesHealthCheck(service) || isJob(service) {
+      keys["image_health"] = Tree(location: location, content: .text("false", plain: true))
+    }
     if keys["health"] == nil { keys["ready"] = Tree(["any_port_timeout": Tree("20s", at: location)], at: location) }
-    try addVolumes(of: service, to: &keys)
+    let mounts = try ComposeMounts(of: service, in: &self)
+    keys["volumes"] = Tree(location: location, content: .list(mounts.volumes))
+    keys["tmpfs"] = Tree(mounts.temporary, at: location)
+    keys["unsupported"] = Tree(warnings.missingFeatures(of: service.name), at: location)
     var server = Tree(keys, at: location)
     guard let own = field.inner("x-faultline") else { return server }
     if own.inner("ready") != nil { server = server.without("ready") }
@@ -58,19 +67,15 @@ extension ComposeFile {
   }
 
   private mutating func image(of service: Service, _ images: Field?) throws(ScenarioError) -> Tree {
-    let own = service.field.inner("image")
+    let own = service.field.given("image")
     let reference = try own?.text("an image")
     if let other = images?.inner(service.name) ?? reference.flatMap({ images?.inner($0) }) { return other.value }
-    if let build = service.field.inner("build") {
-      let context = (try? (build.inner("context") ?? build).text("")) ?? "."
-      let file = (try? build.inner("dockerfile")?.text("")).map { " -f \(context)/\($0)" } ?? ""
-      let command = "`docker build -t \(reference ?? service.name)\(file) \(context)`"
-      guard own != nil else {
-        throw build.keyError(
-          "Faultline does not build images; run \(command), and add `image: \(service.name)` or --set images.\(service.name)=\(service.name)"
-        )
-      }
-      ignore("build", in: "\(service.name): build its image with \(command)")
+    // An image that is a path is never the result of a build.
+    if let build = service.field.given("build"), imagePath(of: imageSource(reference ?? "", in: "/")) == nil {
+      if let image = builtImages[service.name] { return Tree(image, at: build.value.location) }
+      let image = try ComposeBuild(build, of: service, project: project).image(in: &self)
+      builtImages[service.name] = image
+      return Tree(image, at: build.value.location)
     }
     guard let own else { throw service.field.error("the required key `image` is missing") }
     return own.value
@@ -78,13 +83,13 @@ extension ComposeFile {
 
   private mutating func restartPolicy(of service: Service) throws(ScenarioError) -> Tree {
     let policy = service.field.inner("deploy")?.inner("restart_policy")
-    ignore(keysOf: policy, "deploy.restart_policy.", besides: ["condition"], in: service.name)
+    warnings.ignore(keysOf: policy, "deploy.restart_policy.", besides: ["condition"], in: service.name)
     guard let field = policy?.inner("condition") ?? service.field.given("restart") else {
       return Tree(policy == nil ? "finish" : "restart", at: service.field.value.location)
     }
     let expected = "no, always, on-failure or unless-stopped"
     let parts = try field.text(expected).split(separator: ":")
-    if parts.count > 1 { ignore("the restart count", in: service.name) }
+    if parts.count > 1 { warnings.ignore("the restart count", field, in: service.name) }
     switch parts.first {
     case "no", "none": return Tree("finish", at: field.value.location)
     case "on-failure": return Tree("retry", at: field.value.location)
@@ -93,19 +98,27 @@ extension ComposeFile {
     }
   }
 
-  private mutating func environment(of service: Field) throws(ScenarioError) -> Tree {
+  private mutating func environment(of service: Service) throws(ScenarioError) -> Tree {
+    let field = service.field
     var values: [String: String] = [:]
-    for file in service.given("env_file")?.elements ?? [] {
-      let path = try (file.inner("path") ?? file).hostPath()
+    for file in field.given("env_file")?.elements ?? [] {
+      let path = try paths.hostPath(file.inner("path") ?? file)
       guard CommandResolver.exists(path) || file.inner("required")?.isFalse != true else { continue }
       values.merge(try variables.references(inFile: path)) { $1 }
+      // A run reads the file again, but without the variables that only an included project has.
+      var main = variables
+      main.scope = scopes.main
+      if scopes.included[service.name] != nil, try main.read(file: path) != variables.read(file: path) {
+        warnings.replace(
+          "the use of an included project's variables in an env file", file, in: service.name, by: "has no effect")
+      }
     }
-    for (name, value) in try service.given("environment")?.pairs() ?? [:] {
+    for (name, value) in try field.given("environment")?.pairs() ?? [:] {
       let (key, assigned) = variables.assignment(name)
-      values[key] = value.isNull ? assigned : try service.element(value).text("a string")
+      values[key] = value.isNull ? assigned : try field.element(value).text("a string")
     }
     return Tree(
-      values.mapValues { Tree($0.asScenarioString, at: service.value.location) }, at: service.value.location)
+      values.mapValues { Tree($0.asScenarioString, at: field.value.location) }, at: field.value.location)
   }
 
   private mutating func dependencies(of service: Service) throws(ScenarioError) -> Tree {
@@ -118,16 +131,20 @@ extension ComposeFile {
     for link in try service.field.given("links")?.texts() ?? [] {
       awaited.merge([String(link.prefix { $0 != ":" }): Tree([:], at: field.value.location)]) { own, _ in own }
     }
+    if let owner = try sharedService(of: service), awaited[owner.name] == nil {
+      awaited[owner.name] = Tree([:], at: field.value.location)
+    }
     var conditions: [String: Tree] = [:]
     for (name, value) in awaited.sorted(by: { $0.key < $1.key }) {
       let terms = field.element(value)
-      ignore(keysOf: terms, "depends_on.", besides: ["condition", "required"], in: service.name)
+      warnings.ignore(keysOf: terms, "depends_on.", besides: ["condition", "required"], in: service.name)
       guard let other = services.first(where: { $0.name == name }) else {
         throw terms.error(
           "there is no service \(quoted(name))" + suggestion(for: name, among: services.map(\.name)))
       }
       if other.nodes.isEmpty, terms.inner("required")?.isFalse != true {
-        ignore("depends_on.\(name), which does not start", in: service.name)
+        warnings.replace(
+          "depends_on.\(name)", terms, in: service.name, by: "has no effect, because \(name) does not start")
       }
       let condition = try terms.inner("condition")?.word(of: words.keys.sorted())
       for node in other.nodes { conditions[node] = Tree(words[condition ?? ""] ?? "started", at: value.location) }
@@ -135,18 +152,21 @@ extension ComposeFile {
     return Tree(conditions, at: field.value.location)
   }
 
+  private func disablesHealthCheck(_ service: Service) throws(ScenarioError) -> Bool {
+    guard let check = service.field.given("healthcheck") else { return false }
+    let kind = try check.given("test")?.texts().first.map(variables.revealed)
+    return kind == "NONE" || check.given("disable")?.isFalse == false
+  }
+
   /// Translates the health check of a Compose service. The translated check runs more often than the Compose file
   /// specifies, so that even a short run can observe the service recovering.
   private mutating func health(of service: Service) throws(ScenarioError) -> Tree? {
-    guard let check = service.field.given("healthcheck"), check.inner("disable")?.isFalse ?? true else {
-      return nil
-    }
-    ignore(keysOf: check, "healthcheck.", besides: ["test", "disable", "timeout"], in: service.name)
+    guard let check = service.field.given("healthcheck"), try !disablesHealthCheck(service) else { return nil }
+    warnings.ignore(keysOf: check, "healthcheck.", besides: ["test", "disable", "timeout"], in: service.name)
     guard let test = check.given("test") else { return nil }
     var words = try test.texts()
     if case .text = test.value.content { words.insert("CMD-SHELL", at: 0) }
     switch (words.first.map(variables.revealed), words.dropFirst().map(\.asScenarioString)) {
-    case ("NONE", _): return nil
     case ("CMD", let rest): words = rest
     case ("CMD-SHELL", let rest): words = ["/bin/sh", "-c"] + rest
     default: throw test.mismatch(expected: "a string, or a list that begins with CMD, CMD-SHELL or NONE")
@@ -157,7 +177,7 @@ extension ComposeFile {
       if time <= .seconds(5) {
         keys["timeout"] = timeout.value
       } else {
-        ignore("healthcheck.timeout above 5s", in: service.name)
+        warnings.ignore("healthcheck.timeout above 5s", timeout, in: service.name)
       }
     }
     return Tree(keys, at: test.value.location)
@@ -171,7 +191,7 @@ extension ComposeFile {
     for (_, network) in service.field.inner("networks")?.entries ?? [] {
       aliases += try network.given("aliases")?.texts() ?? []
       let used = keys["address"] == nil ? ["aliases", "ipv4_address"] : ["aliases"]
-      ignore(keysOf: network, "networks.", besides: used, in: service.name)
+      warnings.ignore(keysOf: network, "networks.", besides: used, in: service.name)
       keys["address"] = keys["address"] ?? network.given("ipv4_address")?.value
     }
     for other in services {
@@ -183,60 +203,12 @@ extension ComposeFile {
     keys["aliases"] = Tree(Set(aliases).subtracting(service.nodes).sorted(), at: service.field.value.location)
   }
 
-  private mutating func addVolumes(of service: Service, to keys: inout [String: Tree]) throws(ScenarioError) {
-    var temporary = try service.field.given("tmpfs")?.texts().map { String($0.prefix { $0 != ":" }) } ?? []
-    if try service.field.given("tmpfs")?.texts() ?? [] != temporary {
-      ignore("tmpfs options", in: service.name)
-    }
-    var volumes: [Tree] = []
-    for volume in service.field.given("volumes")?.elements ?? [] {
-      var parts = try parts(of: volume)
-      ignore(keysOf: volume, "volumes.", besides: ["type", "source", "target", "read_only"], in: service.name)
-      if parts.first?.hasPrefix("~") == true { parts[0] = (variables.values["HOME"] ?? "") + parts[0].dropFirst() }
-      if (try? volume.inner("type")?.text("")) == "tmpfs" {
-        temporary += parts.prefix(1)
-      } else if ["/etc/localtime", "/etc/timezone"].contains(parts.first) {
-        ignore("the volume \(parts[0])", in: service.name)
-      } else {
-        volumes.append(Tree(parts.joined(separator: ":"), at: volume.value.location))
-      }
-    }
-    for (kind, directory) in [("configs", "/"), ("secrets", "/run/secrets/")] {
-      for use in service.field.given(kind)?.elements ?? [] {
-        ignore(keysOf: use, kind + ".", besides: ["source", "target"], in: service.name)
-        let name = try (use.inner("source") ?? use).text("a name")
-        guard let file = top(kind)?.inner(name)?.inner("file") else {
-          throw use.error("expected \(kind).\(name).file, because only file-based \(kind) are supported")
-        }
-        let source = absolutePath(try file.text("a path"), in: file.value.location.directory)
-        if kind == "secrets" { variables.secretFiles.insert(source) }
-        let target = try use.inner("target")?.text("a path") ?? name
-        volumes.append(
-          Tree("\(source):\(target.hasPrefix("/") ? "" : directory)\(target):ro", at: use.value.location))
-      }
-    }
-    keys["volumes"] = Tree(location: service.field.value.location, content: .list(volumes))
-    keys["tmpfs"] = Tree(temporary, at: service.field.value.location)
-  }
-
-  /// Splits a volume into its source (if any), its target, and `ro` if it is read-only.
-  func parts(of volume: Field) throws(ScenarioError) -> [String] {
-    guard let target = try volume.inner("target")?.text("a path") else {
-      let parts = try volume.text("SOURCE:TARGET, or a map with `target`").split(separator: ":").map(String.init)
-      return parts.prefix(2) + (parts.count > 2 && parts[2].split(separator: ",").contains("ro") ? ["ro"] : [])
-    }
-    var source = try volume.given("source")?.texts() ?? []
-    if (try? volume.inner("type")?.text("")) == "bind" {
-      source = source.map { "./~".contains($0.prefix(1)) ? $0 : "./" + $0 }
-    }
-    return source + [target] + (volume.inner("read_only")?.isFalse ?? true ? [] : ["ro"])
-  }
 }
 
 /// Accessors for Compose values, most of which have several syntactic forms.
 extension Field {
   func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNull ? nil : $0 } }
-  fileprivate var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
+  var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
 
   func texts() throws(ScenarioError) -> [String] { try elements.map(Format<String>.text.read) }
 

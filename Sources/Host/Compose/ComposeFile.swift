@@ -16,33 +16,31 @@ struct ComposeFile {
   }
 
   private let tree: Tree
-  var variables = ComposeVariables()
+  let paths: ComposePaths
+  var variables: ComposeVariables
+  var warnings: ComposeWarnings
   private(set) var services: [Service] = []
-  /// The ignored Compose keys, each with the services that use it.
-  private var ignored: [String: [String]] = [:]
+  /// The images of the services with a `build` section, so that replicas do not repeat the build.
+  var builtImages: [String: String] = [:]
+  /// The variables of the main project, and those of each service that an included project defines.
+  let scopes: (main: ComposeVariables.Scope, included: [String: ComposeVariables.Scope])
 
-  init(_ file: Tree) throws(ScenarioError) {
-    if case let environment = file.location.directory + ".env", CommandResolver.exists(environment),
-      !CommandResolver.exists(environment + "/.")
-    {
-      try variables.add(
-        file: Field(name: ".env", keyLocation: file.location, value: Tree(".env", at: file.location)).hostPath())
+  /// - Parameter overrides: the files to merge into `file`, or nil for those that Docker would choose.
+  init(_ file: Tree, overrides: [Tree]?) throws(ScenarioError) {
+    var loader = try ComposeLoader(file)
+    tree = try loader.load(overrides: overrides)
+    paths = loader.paths
+    variables = loader.variables
+    warnings = loader.warnings
+    scopes = (loader.variables.scope, loader.scopes)
+    guard let services = top("services") else {
+      throw ScenarioError(at: tree.location, "the Compose file has no key 'services'; it is required")
     }
-    tree = try variables.expand(file)
-    let known = ["services", "version", "name", "volumes", "networks", "configs", "secrets", "x-faultline"]
-    // With a misspelled `x-faultline`, a run would pass without its workload.
-    let extensions = (tree.whole.entries ?? []).map(\.key).filter {
-      $0.hasPrefix("x-") && nearest(to: $0, among: ["x-faultline"]) == nil
-    }
-    let fields = try FieldReader(
-      tree, name: "", keys: known + extensions, later: ["include"], whole: "the Compose file")
-    try readServices(fields.required("services"))
-    for (kind, driver) in [("volumes", "local"), ("networks", "bridge"), ("configs", ""), ("secrets", "")] {
-      for (name, field) in top(kind)?.entries ?? [] {
-        let isDefault = (try? field.inner("driver")?.text("")) == driver
-        ignore(
-          keysOf: field, kind + ".", besides: ["name", "labels", "file"] + (isDefault ? ["driver"] : []), in: name)
-      }
+    try readServices(services)
+    for (name, field) in top("networks")?.entries ?? [] {
+      let isBridge = (try? field.inner("driver")?.text("")) == "bridge"
+      warnings.ignore(
+        keysOf: field, "networks.", besides: ["name", "labels"] + (isBridge ? ["driver"] : []), in: name)
     }
   }
 
@@ -50,15 +48,17 @@ struct ComposeFile {
     tree.whole.inner(key).map { Field(name: key, keyLocation: $0.keyLocation, value: $0.value) }
   }
 
+  var directory: String { tree.location.directory }
+
   var project: String {
-    let directory = absolutePath(".", in: tree.location.directory).split(separator: "/").last?.lowercased()
-    return variables.values["COMPOSE_PROJECT_NAME"] ?? (try? top("name")?.text("")) ?? directory ?? ""
+    let name = absolutePath(".", in: directory).split(separator: "/").last?.lowercased()
+    return scopes.main.values["COMPOSE_PROJECT_NAME"] ?? (try? top("name")?.text("")) ?? name ?? ""
   }
 
   private mutating func readServices(_ all: Field) throws(ScenarioError) {
     let active = (variables.values["COMPOSE_PROFILES"] ?? "").split(separator: ",").map(String.init)
     for (name, given) in all.entries ?? [] {
-      var service = Service(name: name, field: try extended(given, among: all))
+      var service = Service(name: name, field: given)
       guard service.field.entries != nil else { throw given.mismatch(expected: "a map with `image`") }
       let profiles = try service.field.inner("profiles")?.texts() ?? []
       var count = profiles.isEmpty || profiles.contains(where: active.contains) ? 1 : 0
@@ -82,37 +82,6 @@ struct ComposeFile {
     }
   }
 
-  /// Resolves `extends` by merging a service into its base service.
-  private mutating func extended(_ service: Field, among others: Field, depth: Int = 0) throws(ScenarioError)
-    -> Field
-  {
-    guard let link = service.inner("extends") else { return service }
-    var others = others
-    if let file = link.inner("file") {
-      let path = try file.hostPath()
-      let read = try YAMLTree.read(text: SourceText.read(path: path), file: path)?.whole.inner("services")
-      others = others.element(
-        try variables.expand(read?.value ?? Tree([:], at: file.value.location), at: ["services"]))
-    }
-    guard depth < 8, let named = others.inner(try (link.inner("service") ?? link).text("the name of a service"))
-    else {
-      throw link.error("expected an existing service that does not extend this one")
-    }
-    let base = try extended(named, among: others, depth: depth + 1)
-    var merged = base.value
-    merged.merge(service.value.without("extends"))
-    if let old = try base.inner("environment")?.pairs(), let new = try service.inner("environment")?.pairs() {
-      try merged.set("environment", at: merged.location, to: Tree(old.merging(new) { $1 }, at: merged.location))
-    }
-    for key in ["volumes", "depends_on", "env_file", "tmpfs"] {
-      guard case .list(let old)? = base.inner(key)?.value.content,
-        case .list(let new)? = service.inner(key)?.value.content
-      else { continue }
-      try merged.set(key, at: merged.location, to: Tree(location: merged.location, content: .list(old + new)))
-    }
-    return service.element(merged)
-  }
-
   private static func name(like text: String, limit: Int) -> String {
     let letters = text.lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }
     let name = String(letters.suffix(limit).drop { $0 == "-" })
@@ -120,16 +89,6 @@ struct ComposeFile {
   }
 
   // MARK: The scenario
-
-  mutating func ignore(_ key: String, in owner: String) {
-    if ignored[key]?.contains(owner) != true { ignored[key, default: []].append(owner) }
-  }
-
-  mutating func ignore(keysOf field: Field?, _ prefix: String, besides used: [String], in owner: String) {
-    for (key, _) in field?.entries ?? [] where !used.contains(key) && !key.hasPrefix("x-") {
-      ignore(prefix + key, in: owner)
-    }
-  }
 
   /// Returns the scenario keys under `x-faultline`.
   func additions() throws(ScenarioError) -> Tree {
@@ -152,6 +111,8 @@ struct ComposeFile {
     }
     var nodes: [Tree] = []
     for service in services {
+      variables.scope = scopes.included[service.name] ?? scopes.main
+      defer { variables.scope = scopes.main }
       for (index, node) in service.nodes.enumerated() {
         let server = try server(for: service, replica: index + 1, images: images)
         nodes.append(Tree(["name": Tree(node, at: server.location), "server": server], at: server.location))
@@ -212,17 +173,13 @@ struct ComposeFile {
   }
 
   private var notes: [String] {
-    let keys = ignored.sorted { $0.key < $1.key }.map { "\($0.key) (\($0.value.joined(separator: ", ")))" }
-    var notes =
-      keys.isEmpty ? [] : ["these keys of the Compose file have no effect: \(keys.joined(separator: ", "))"]
+    var notes = warnings.notes
     if !variables.unset.isEmpty {
       notes.append("these variables have no value: \(variables.unset.sorted().joined(separator: ", "))")
     }
-    let overrides = ["yaml", "yml"].map { tree.location.file.replacing(/\.ya?ml$/, with: "") + ".override.\($0)" }
-    notes += overrides.filter(CommandResolver.exists).map { _ in
-      "the override file is not read; merge it into the Compose file with `docker compose config`"
+    let networks = services.filter { $0.field.given("network_mode") == nil }.map {
+      Set(((try? $0.field.inner("networks")?.pairs()) ?? [:]).keys)
     }
-    let networks = services.map { Set(((try? $0.field.inner("networks")?.pairs()) ?? [:]).keys) }
     if Set(networks).count > 1 { notes.append("all services are on one network, regardless of their `networks`") }
     return notes
   }

@@ -8,7 +8,15 @@ import Foundation
 /// A variable that is used in a command or an environment entry is replaced with a `VariableReference` placeholder,
 /// so that the variable's value does not appear in the scenario.
 struct ComposeVariables {
-  private(set) var values = ProcessInfo.processInfo.environment
+  /// The variables that one project sees. An included project adds its own.
+  struct Scope {
+    fileprivate(set) var values = ProcessInfo.processInfo.environment
+    /// The number of the env file that defines each of the added variables.
+    fileprivate var files: [String: Int] = [:]
+  }
+
+  var scope = Scope()
+  var values: [String: String] { scope.values }
   /// The variables that were used but have neither a value nor a default.
   private(set) var unset: Set<String> = []
   var secretFiles: Set<String> = []
@@ -17,14 +25,34 @@ struct ComposeVariables {
   /// The variable references found so far and their values, keyed by the text of the reference.
   private var referenced: [String: (reference: VariableReference, value: String)] = [:]
 
-  /// The key paths within a Compose service whose values are passed to processes without being interpreted.
+  /// The key paths within a service or a config whose values are passed to processes without being interpreted.
   /// Variable references in these values can therefore stay unexpanded, which keeps secrets out of the scenario.
-  private static let concealedKeys = [["command"], ["entrypoint"], ["environment"], ["healthcheck", "test"]]
+  private static let concealedKeys = [
+    "services": [["command"], ["entrypoint"], ["environment"], ["healthcheck", "test"]], "configs": [["content"]],
+  ]
 
   /// Loads a `.env` file. Variables from the process environment take precedence.
   mutating func add(file: String) throws(ScenarioError) {
     dotenv = file
-    values.merge(try read(file: file)) { own, _ in own }
+    scope.values.merge(try read(file: file)) { own, _ in own }
+  }
+
+  /// Loads the env files of an included project. Variables that already have a value keep it.
+  mutating func addDefaults(from paths: [String]) throws(ScenarioError) {
+    let outer = values
+    for path in paths {
+      let number = number(ofFile: path)
+      for (name, value) in try read(file: path) where outer[name] == nil {
+        scope.values[name] = value
+        scope.files[name] = number
+      }
+    }
+  }
+
+  private mutating func number(ofFile path: String) -> Int {
+    if let index = envFiles.firstIndex(of: path) { return index + 1 }
+    envFiles.append(path)
+    return envFiles.count
   }
 
   // MARK: References
@@ -42,11 +70,10 @@ struct ComposeVariables {
   /// Reads an env file and returns its variables, keyed by name. Each value is replaced with a reference to the
   /// variable, so that secrets are not copied into the scenario.
   mutating func references(inFile path: String) throws(ScenarioError) -> [String: String] {
-    let index = envFiles.firstIndex(of: path) ?? envFiles.count
-    if index == envFiles.count { envFiles.append(path) }
+    let number = number(ofFile: path)
     var references: [String: String] = [:]
     for (name, value) in try read(file: path) {
-      references[name] = conceal(value, as: VariableReference(file: index + 1, name: name))
+      references[name] = conceal(value, as: VariableReference(file: number, name: name))
     }
     return references
   }
@@ -58,7 +85,7 @@ struct ComposeVariables {
     let name = String(text.prefix { $0 != "=" })
     guard name == text else { return (name, String(text.dropFirst(name.count + 1))) }
     guard let value = values[name] else { return (name, nil) }
-    return (name, conceal(value, as: VariableReference(name: name)))
+    return (name, conceal(value, as: VariableReference(file: scope.files[name], name: name)))
   }
 
   /// Rewrites a command line so that spaces and quotes inside variable values appear literally. A reference to such
@@ -66,14 +93,15 @@ struct ComposeVariables {
   /// after it interpolates variables.
   mutating func exposingSeparators(in commandLine: String) -> String {
     var result = commandLine
-    for (reference, value) in referenced.values where reference.file == nil && reference.word == nil {
+    for (reference, value) in referenced.values where reference.word == nil {
       let words = VariableReference.words(of: value)
       guard words != [value[...]] else { continue }
       var replacement = ""
       var end = value.startIndex
       for (index, word) in words.enumerated() {
         replacement += value[end..<word.startIndex]
-        replacement += conceal(String(word), as: VariableReference(name: reference.name, word: index + 1))
+        replacement += conceal(
+          String(word), as: VariableReference(file: reference.file, name: reference.name, word: index + 1))
         end = word.endIndex
       }
       result = result.replacingBytes(of: reference.marked, with: replacement + value[end...])
@@ -98,7 +126,7 @@ struct ComposeVariables {
   /// Parses `NAME=value` lines. A quoted value can span several lines.
   mutating func read(file: String) throws(ScenarioError) -> [String: String] {
     let outer = values
-    defer { values = outer }
+    defer { scope.values = outer }
     var found: [String: String] = [:]
     let text = try SourceText.read(path: file).replacing("\r\n", with: "\n") + "\n"
     let assignment =
@@ -119,7 +147,7 @@ struct ComposeVariables {
       found[name] = single.map(String.init) ?? outer[name]
       let unescaped = double?.replacing(/\\(["\\nt$])/) { ["n": "\n", "t": "\t", "$": "$$"][$0.1] ?? $0.1 }
       if let text = unescaped ?? plain { found[name] = try expand(text, at: location) }
-      values[name] = outer[name] ?? found[name]
+      scope.values[name] = outer[name] ?? found[name]
     }
     return found
   }
@@ -133,7 +161,7 @@ struct ComposeVariables {
     var tree = tree
     switch tree.content {
     case .text(let text, _) where text.contains("$"):
-      let conceals = keys.first == "services" && Self.concealedKeys.contains { keys.dropFirst(2).starts(with: $0) }
+      let conceals = Self.concealedKeys[keys.first ?? ""]?.contains { keys.dropFirst(2).starts(with: $0) } ?? false
       tree.content = .text(try expand(text[...], at: tree.location, conceals: conceals), plain: false)
     case .text: break
     case .list(var elements):
@@ -141,7 +169,9 @@ struct ComposeVariables {
       tree.content = .list(elements)
     case .map(var entries):
       for index in entries.indices where !entries[index].key.hasPrefix("x-") {
-        entries[index].value = try expand(entries[index].value, at: keys + [entries[index].key])
+        let key = entries[index].key
+        entries[index].value = try expand(
+          entries[index].value, at: MergeTag(rawValue: key) == nil ? keys + [key] : keys)
       }
       tree.content = .map(entries)
     }
@@ -200,7 +230,7 @@ struct ComposeVariables {
     case (nil, _), ("-", _), ("+", _), ("?", _): break
     default: throw Self.malformed("${\(body)}", at: location)
     }
-    return conceals ? conceal(value ?? "", as: VariableReference(name: name)) : value ?? ""
+    return conceals ? conceal(value ?? "", as: VariableReference(file: scope.files[name], name: name)) : value ?? ""
   }
 
   private static func name(in text: Substring) -> Substring {

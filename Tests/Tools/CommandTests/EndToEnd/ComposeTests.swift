@@ -186,23 +186,29 @@ struct ComposeTests {
   @Test(
     "Unsupported keys and paths outside the project directory are reported",
     arguments: [
-      ("image: ./root, ports: ['80:80'], privileged: true", 0, "no effect: privileged (a)"),
+      ("image: ./root, ports: ['80:80'], privileged: true", 0, "no effect: privileged (a at compose.yaml:1)"),
+      ("image: ./root, network_mode: host", 0, "a at compose.yaml:1: network_mode: host is replaced"),
+      ("image: ./root, network_mode: 'service:b'", 65, "services.a.network_mode: found 'service:b'"),
       (
-        "build: ./app", 65,
-        "compose.yaml:1:16: services.a.build: Faultline does not build images; run `docker build -t a ./app`"
+        "image: ./root, secrets: [s]}}\nsecrets: {s: {external: true", 65,
+        "services.a.secrets: secrets.s is not part"
       ),
-      ("image: ./root, network_mode: host", 65, "expected bridge"),
+      ("image: ./root}}\ninclude: [compose.yaml]\nx-a: {a: {b: 1", 65, "the files include each other"),
+      ("image: ./root}}\ninclude: [out/passwd]\nx-a: {a: {b: 1", 65, "/etc/passwd is outside"),
       ("image: ./root, depends_on: [a]", 65, "would wait for itself"),
       ("image: '${ABSENT_HERE:?set it}'", 65, "ABSENT_HERE has no value"),
-      ("image: ./root, volumes: ['/etc:/real']", 65, "allow it with --set cluster.server.allow_volumes=/etc"),
-      ("image: ./root, volumes: ['./out:/real']", 65, "/etc is outside"),
+      ("image: ./root, volumes: ['/etc:/real']", 0, "allow it with --set cluster.server.allow_volumes=/etc"),
+      ("image: ./root, volumes: ['./out:/real']", 0, "the host path ./out is outside"),
       ("image: ./root, env_file: out/passwd", 65, "/etc/passwd is outside"),
       ("image: ./root, env_file: long/passwd", 65, "whose symlinks can be resolved"),
       ("image: ./root}}\nfaultline: {a: {b: 1", 65, "unknown key 'faultline'"),
       ("image: ./root}}\nx-faultlin: {a: {b: 1", 65, "did you mean 'x-faultline'"),
       ("image: ./root, x-faultlin: {}", 65, "did you mean 'x-faultline'"),
-      ("image: ./root}}\nvolumes: {u: {driver: local}, v: {driver: nfs", 0, "no effect: volumes.driver (v)"),
-      ("image: ./root, tmpfs: '/a:size=1m'", 0, "tmpfs options (a)"),
+      (
+        "image: ./root, volumes: ['u:/u', 'v:/v']}}\nvolumes: {u: {driver: local}, v: {driver: nfs", 0,
+        "no effect: volumes.driver (a at compose.yaml:2)"
+      ),
+      ("image: ./root, tmpfs: '/a:size=1m'", 0, "tmpfs options (a at compose.yaml:1)"),
       ("image: './out:tag'", 65, "/etc is outside"),
       ("image: ./root, x-faultline: {image: /}", 65, "/ is outside"),
       ("image: ./root}}\nx-faultline: {cluster: {server: {directory: /}", 65, "/ is outside"),

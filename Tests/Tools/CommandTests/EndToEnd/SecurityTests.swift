@@ -53,8 +53,8 @@ struct SecurityTests {
       "in/compose.yaml": "services: {a: {image: x, volumes: ['..:/up']}}",
       "in/sweep.yaml": "services: {a: {image: x}}\nx-faultline: {sweep: {vary: {cluster.server.directory: [.]}}}",
     ])
-    #expect(
-      try project.faultline(["init", "t.yaml", "--compose", "in/compose.yaml"]).errors.contains("is outside"))
+    _ = try project.faultline(["init", "t.yaml", "--compose", "in/compose.yaml"])
+    #expect(try project.faultline(["validate", "t.yaml"]).errors.contains("the host path .. is outside"))
     #expect(try project.faultline(["validate", "in/sweep.yaml"]).errors.contains("is outside"))
   }
 

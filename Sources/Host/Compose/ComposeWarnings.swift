@@ -1,0 +1,69 @@
+import FaultlineLanguage
+import FaultlineSystem
+
+/// Collects the parts of a Compose project that Faultline does not honor, each with its service and line.
+struct ComposeWarnings {
+  /// The ignored keys that a correct service may fail without. Others, such as `logging` and resource limits, only
+  /// restrict or observe a service.
+  private static let essentialKeys = Set(
+    """
+    cap_add cgroup device_cgroup_rules devices dns dns_opt dns_search domainname external_links extra_hosts gpus \
+    group_add ipc mac_address models pid post_start pre_start pre_stop privileged runtime stdin_open sysctls tty ulimits \
+    use_api_socket userns_mode uts volumes_from networks.ipv4_address networks.ipv6_address networks.link_local_ips \
+    networks.mac_address networks.interface_name volumes.driver volumes.driver_opts volumes.external
+    """.split(separator: " ").map(String.init))
+
+  private let directory: String
+  /// The ignored keys, each with the places that use it.
+  private var ignored: [String: [String]] = [:]
+  private var sentences: [String] = []
+  private var missingFeatures: [String: [String]] = [:]
+
+  /// - Parameter directory: the project directory, to which file names are relative.
+  init(directory: String) { self.directory = resolvedPath(".", in: directory) ?? directory }
+
+  private func place(of field: Field, in owner: String) -> String {
+    let location = field.keyLocation
+    return
+      "\(owner) at \(relativePath(resolvedPath(location.file) ?? location.file, from: directory)):\(location.line)"
+  }
+
+  /// Records a key that has no effect.
+  mutating func ignore(_ key: String, _ field: Field, in owner: String) {
+    let place = place(of: field, in: owner)
+    if ignored[key]?.contains(place) != true { ignored[key, default: []].append(place) }
+    if Self.essentialKeys.contains(key), !field.isFalse { recordMissing(key, field, in: owner) }
+  }
+
+  mutating func ignore(keysOf field: Field?, _ prefix: String, besides used: [String], in owner: String) {
+    for (key, inner) in field?.entries ?? [] where !used.contains(key) && !key.hasPrefix("x-") {
+      ignore(prefix + key, inner, in: owner)
+    }
+  }
+
+  /// Records a feature that a service may fail without, and what happens instead.
+  mutating func replace(_ feature: String, _ field: Field, in service: String, by consequence: String) {
+    warn("\(feature) \(consequence)", field, in: service)
+    recordMissing(feature, field, in: service)
+  }
+
+  mutating func warn(_ text: String, _ field: Field, in service: String) {
+    let sentence = "\(place(of: field, in: service)): \(text)"
+    if !sentences.contains(sentence) { sentences.append(sentence) }
+  }
+
+  private mutating func recordMissing(_ feature: String, _ field: Field, in service: String) {
+    let description = "\(feature) (\(place(of: field, in: service)))"
+    if !missingFeatures(of: service).contains(description) {
+      missingFeatures[service, default: []].append(description)
+    }
+  }
+
+  func missingFeatures(of service: String) -> [String] { missingFeatures[service] ?? [] }
+
+  var notes: [String] {
+    let keys = ignored.sorted { $0.key < $1.key }.map { "\($0.key) (\($0.value.joined(separator: ", ")))" }
+    let summary = "these keys of the Compose file have no effect: \(keys.joined(separator: ", "))"
+    return (keys.isEmpty ? [] : [summary]) + sentences
+  }
+}
