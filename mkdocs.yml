@@ -44,6 +44,7 @@ nav:
       - docs/guide/3-compose-tutorial.md
       - docs/guide/4-debugging.md
       - docs/guide/5-continuous-integration.md
+      - docs/guide/6-services.md
   - How-to:
       - Test your system:
           - docs/how-to/servers.md
@@ -59,6 +60,7 @@ nav:
           - docs/how-to/your-own-nodes.md
       - Find and debug failures:
           - docs/how-to/hunt.md
+          - docs/how-to/services.md
           - docs/how-to/findings.md
           - docs/how-to/crashes.md
           - docs/how-to/transactions.md

@@ -135,3 +135,49 @@ def test_a_lost_response_follows_an_executed_request(faults):
 def test_an_invalid_fault_raises_an_error(faults, fault, message):
     with pytest.raises(FaultError, match=message):
         faults.start(fault)
+
+
+def test_a_lost_request_is_not_executed(faults):
+    assert echo(connect(), b"before") == b"before"
+    with faults.lose_request("echo", request="^lost"), pytest.raises(ConnectionResetError):
+        echo(connect(), b"lost")
+    assert echo(connect(), b"last?") == b"before"
+
+
+def test_a_pattern_that_backtracks_without_end_does_not_hang(faults):
+    with faults.lose_response("echo", request="(a+)+$"):
+        assert echo(connect(), b"a" * 60 + b"!") == b"a" * 60 + b"!"
+
+
+def test_a_node_returns_with_another_address(faults):
+    old = socket.gethostbyname("echo")
+    faults.new_address("echo").stop()
+    new = socket.gethostbyname("echo")
+    assert new != old
+    assert socket.gethostbyaddr(new)[0] == "echo"
+    assert echo(connect()) == echo(connect(7007, "localhost")) == b"hello"
+    with pytest.raises(OSError, match="No route to host"):
+        socket.create_connection((old, 7))
+
+
+def test_a_stale_name_server_returns_the_old_address(faults):
+    old = socket.gethostbyname("echo")
+    with faults.dns("tests", "stale"):
+        faults.new_address("echo").stop()
+        assert socket.gethostbyname("echo") == old
+    assert socket.gethostbyname("echo") != old
+
+
+def test_lookups_fail_or_are_slow(faults):
+    for lookups, code in (
+        ("fail", socket.EAI_AGAIN),
+        ("not_found", socket.EAI_NONAME),
+        ("time_out", socket.EAI_AGAIN),
+    ):
+        with faults.dns("tests", lookups), pytest.raises(socket.gaierror) as error:
+            connect()
+        assert error.value.errno == code
+    with faults.dns("tests", "slow", delay="2s"):
+        start = time.monotonic()
+        socket.gethostbyname("echo")
+        assert 2 <= time.monotonic() - start < 2.1

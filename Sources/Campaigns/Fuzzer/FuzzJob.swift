@@ -15,6 +15,7 @@ package struct FuzzJob: Codable, Sendable {
     /// A schedule of an earlier version of the program.
     case replay(StoredTrial)
     case nearby(StoredTrial)
+    case survey(SurveyRun)
   }
 
   /// The 1-based number of the run; 0 for the baseline run.
@@ -26,6 +27,7 @@ package struct FuzzJob: Codable, Sendable {
   let seed: UInt64
   /// Nil if the run collects no coverage.
   var knowledge: Knowledge?
+  var dependencies: [Dependency] = []
   var isStartDurable = false
   var avoidedKinds: [String] = []
   var allowedExits: [String] = []
@@ -69,7 +71,7 @@ package struct FuzzJob: Codable, Sendable {
     setup.environment = draws.word()
     setup.isStartDurable = isStartDurable
     func build(_ generate: (ScheduleBuilder) -> Void) -> HuntTrial {
-      let schedule = ScheduleBuilder(point, setup, knowledge ?? Knowledge(), draws)
+      let schedule = ScheduleBuilder(point, setup, knowledge ?? Knowledge(), dependencies: dependencies, draws)
       generate(schedule)
       schedule.stopClientsThatOnlyWrite()
       return schedule.trial
@@ -82,6 +84,7 @@ package struct FuzzJob: Codable, Sendable {
       trial = build { PatternFaults(schedule: $0).repeatPattern(pattern, isLong: point.isReal) }
     case .healing(let pattern): trial = build { HealingFaults($0).add(pattern, isLong: point.isReal) }
     case .replay(let stored): trial = point.fitted(try stored.trial(at: point))
+    case .survey(let run): trial = try run.trial.trial(at: point)
     case .nearby(let stored):
       trial = NearbyMutator(point: point, draws: draws).variation(of: try stored.trial(at: point))
     case .mutation(let entry):
@@ -110,6 +113,13 @@ package struct FuzzJob: Codable, Sendable {
     let result = try run.perform(progress: { _ in shouldContinue() })
     var record = TrialRecord(result, symptoms: try run.symptoms(of: result, while: shouldContinue))
     record.recheck = recheck
+    if case .survey(let run) = recipe { record.matrix = run.rows(result, record) }
+    if isBaseline, let dependencies = result.recovery?.dependencies, !dependencies.isEmpty {
+      record.dependencies = dependencies
+      let subjects = dependencies.map { SurveyRun.Subject(name: $0.name, dependency: $0) }
+      let run = SurveyRun(point: 0, experiment: "none", subjects: subjects, trial: StoredTrial(trial, at: point))
+      record.matrix = run.rows(result, record)
+    }
     var feedback = RunFeedback(result, of: trial, at: point, number: self.point, known: knowledge?.behaviors ?? [])
     if case .mutation(let entry) = recipe { feedback.targetBehavior = entry.site.behavior }
     if !point.canMutate(trial) { for index in feedback.sites.indices { feedback.sites[index].moments = [] } }

@@ -27,6 +27,12 @@ package struct Fuzzer {
   private let odds: Odds
   package let isGuided: Bool
   private let shard: Shard
+  private let dependencies: [Dependency]
+  /// This shard's experiments on services that have not been performed, and the number of the others.
+  private var survey: ArraySlice<SurveyRun>
+  private var surveyedCount = 0
+  /// Whether every other run belongs to the search. The bugs of a cluster with a leader need combinations of faults.
+  private let interleavesSurvey: Bool
   private var corpora: [Corpus]
   private var novelty = NoveltyFilter()
   /// The IDs of the exits that have ended a run.
@@ -39,6 +45,7 @@ package struct Fuzzer {
   private var resumedCount = 0
   private var nextNumber: Int
 
+  package var remainingExperiments: Int { survey.count }
   package var behaviorCount: Int { novelty.behaviors.count }
 
   /// Creates a fuzzer, and removes from the baseline's record what it does not need.
@@ -52,6 +59,13 @@ package struct Fuzzer {
     self.shard = shard
     scheduler = Scheduler(points, seed: seed)
     odds = points[0].plan.odds
+    let dependencies = baseline.dependencies ?? []
+    self.dependencies = dependencies
+    let experiments = points.indices.flatMap {
+      Survey(point: points[$0], dependencies: dependencies).runs(index: $0)
+    }
+    survey = ArraySlice(experiments.enumerated().filter { shard.has($0.offset + 1) }.map(\.element))
+    interleavesSurvey = points[0].countsFailovers || !dependencies.contains(where: \.mustRecover)
     corpora = points.map { _ in Corpus() }
     nextNumber = shard.number
     self.budget = budget
@@ -71,6 +85,10 @@ package struct Fuzzer {
   package mutating func resume(after runs: [(number: Int, record: TrialRecord)]) {
     for (number, record) in runs {
       if let feedback = record.feedback { novelty.add(feedback) }
+      if let row = record.matrix?.first, let index = survey.firstIndex(where: { $0.hasFilled(row) }) {
+        survey.remove(at: index)
+        surveyedCount += 1
+      }
       unlearned.append(record)
       while nextNumber <= number { nextNumber += shard.count }
     }
@@ -91,6 +109,7 @@ package struct Fuzzer {
     }
     guard var job = nextRecheck() ?? nextOfSearch() else { return nil }
     job.budget = budget
+    job.dependencies = dependencies
     if isGuided { job.knowledge = corpora[job.point].knowledge }
     let draws = Draws(seed: job.seed, stream: 1, odds: odds)
     job.allowedExits = knownExits.union(accepted.filter(Symptom.isExit)).sorted().filter {
@@ -111,11 +130,15 @@ package struct Fuzzer {
   private mutating func nextOfSearch() -> FuzzJob? {
     guard runsLeft > 0 else { return nil }
     runsLeft -= 1
+    if !interleavesSurvey || startedCount % 2 == 0, let run = survey.popFirst() {
+      surveyedCount += 1
+      return FuzzJob(number: nextNumber, point: run.point, .survey(run), seed: 0)
+    }
     // A large corpus must leave time for new runs.
     if startedCount % 2 == 1, let (point, trial) = inherited.popLast() {
       return FuzzJob(number: nextNumber, point: point, .replay(trial), seed: 0)
     }
-    return scheduler.job(nextNumber, isGuided ? corpora : nil)
+    return scheduler.job(nextNumber, isGuided ? corpora : nil, surveyed: surveyedCount * shard.count)
   }
 
   /// Takes the record of the next run, and removes from it what earlier runs have already shown.

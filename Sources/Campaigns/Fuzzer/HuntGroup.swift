@@ -47,7 +47,7 @@ struct HuntGroup: Sendable {
 }
 
 extension Scenario.Expectation {
-  fileprivate var groupTimeLimit: Nanoseconds? {
+  var groupTimeLimit: Nanoseconds? {
     switch self {
     case .available(let limit, _), .redundancy(let limit): limit
     default: nil

@@ -8,6 +8,11 @@ import FaultlineWorkloads
 
 /// One parameter combination of a scenario's sweep, prepared for a hunt.
 package struct HuntPoint: Sendable {
+  /// The least time for which a service's workload continues after a fault whose effects may outlast it.
+  private static let minAftermath = Nanoseconds.seconds(10)
+  /// By how much the number of operations may grow with a run.
+  private static let maxWorkGrowth: Int64 = 2
+
   /// The point's settings in `--set` syntax; empty if the scenario has no sweep.
   package let settings: String
   /// The scenario with its faults removed. Expectations that randomly generated faults could legitimately violate
@@ -28,6 +33,8 @@ package struct HuntPoint: Sendable {
   /// The selectors `leader` and `follower`, as far as the program has them and faults may use them.
   let roles: [Selector]
   let group: HuntGroup?
+  /// Whether the scenario expects `no_leaks`, which only runs with enough faults can check.
+  private let checksLeaks: Bool
   /// The baseline scenario with random thread scheduling; nil if the program does not support it.
   private let shuffled: Scenario?
 
@@ -81,10 +88,16 @@ package struct HuntPoint: Sendable {
       $0.hunt = nil
       $0.finding = nil
       $0.sweep = nil
+      $0.expectations.removeAll { $0 == .noLeaks }
       $0.expectations = $0.expectationsUnderAnyFault + outages
     }
-    baseline = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
-    uncheckedNotice = scenario.notice(ofExpectationsMissingIn: baseline)
+    let cached = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
+    // The lookups show which dependencies are found by name.
+    let hasServices = scenario.cluster.program.processes?.hasServices == true
+    baseline = (hasServices ? cached.setting("cluster.server.dns", to: "true") : nil) ?? cached
+    checksLeaks = scenario.expectations.contains(.noLeaks)
+    uncheckedNotice = scenario.notice(
+      ofExpectationsMissingIn: baseline.changed { $0.expectations.append(.noLeaks) })
     shuffled = baseline.setting("cluster.server.threads", to: "random")
     let hosts = baseline.hosts
     let limited = ScenarioReader.faultContext(of: baseline)
@@ -98,8 +111,9 @@ package struct HuntPoint: Sendable {
     window = Self.window(of: baseline)
     let space = Self.space(of: baseline, plan)
     self.space = space
-    kinds = HuntKind.all(in: FaultContext.kinds + baseline.cluster.program.about.faults).filter {
-      plan.allows($0) && $0.type.traits(in: space) != nil
+    kinds = HuntKind.all(in: FaultContext.kinds + baseline.cluster.program.about.faults).filter { kind in
+      guard plan.allows(kind), let traits = kind.type.traits(in: space) else { return false }
+      return plan.added.contains(kind) || traits.resembles.map(plan.allows) ?? true
     }
   }
 
@@ -108,10 +122,26 @@ package struct HuntPoint: Sendable {
     space.hasDatagrams = scenario.network.base.transport == .datagram
     space.clientsHoldState = scenario.workload?.operations.base is Lock
     space.sparesClients = scenario.expectations.contains { $0.maxOutage != nil }
+    space.hasServices = scenario.cluster.program.processes?.hasServices == true
+    space.tracksMajority =
+      space.sparesClients || plan.targetsMinority || scenario.group.loop != nil
+      || scenario.expectations.contains { $0.groupTimeLimit != nil }
     space.targetsMinority = plan.targetsMinority
     space.hasExemptNodes = plan.targetsMinority || !plan.exemptNodes.isEmpty
     space.drift = scenario.clocks.exceptions.isEmpty ? scenario.clocks.base.fastest : 0
     return space
+  }
+
+  /// Returns the context in which fault kinds generate themselves.
+  func faultSource(victims: [NodeID], dependencies: [Dependency], _ draws: Draws) -> FaultSource {
+    var source = FaultSource(space, victims: victims, draws)
+    source.allowedKinds = kinds.map(\.name)
+    let calledRoles = dependencies.map { Hosts.role(of: $0.callee) }
+    let uncalled = dependencies.compactMap(\.caller).distinct.filter { !calledRoles.contains(Hosts.role(of: $0)) }
+    source.targets =
+      dependencies.compactMap { ExperimentTarget(node: $0.callee, $0, in: space.hosts) }
+      + uncalled.compactMap { ExperimentTarget(node: $0, nil, in: space.hosts) }
+    return source
   }
 
   func traits(of kind: HuntKind) -> HuntTraits {
@@ -140,6 +170,8 @@ package struct HuntPoint: Sendable {
 
   /// Returns the trial with its faults inside the window, which may have changed since the trial was generated.
   func fitted(_ original: HuntTrial) -> HuntTrial {
+    // The runs of services grow to fit their faults.
+    guard !space.hasServices else { return original }
     var trial = original
     let excess = (trial.faults.map(\.begins).max() ?? .zero) - (window.upperBound - Nanoseconds(1))
     let shift = excess > .zero ? excess + span / 10 : .zero
@@ -161,8 +193,9 @@ package struct HuntPoint: Sendable {
 
   /// Returns whether a trial can be mutated. If faults must stay within a minority of the nodes, a trial that
   /// targets `leader` cannot be mutated, because a different node might then be the leader. The same
-  /// applies to a `HealingPattern`, which chooses its own nodes.
+  /// applies to a `HealingPattern`, which chooses its own nodes. Runs that have grown are too costly to mutate.
   func canMutate(_ trial: HuntTrial) -> Bool {
+    guard !space.hasServices || trial.faults.allSatisfy({ $0.ends <= window.upperBound }) else { return false }
     guard plan.targetsMinority else { return true }
     return !trial.setup.usesHealingPattern && !trial.faults.contains(where: \.targetsRole)
   }
@@ -219,7 +252,8 @@ package struct HuntPoint: Sendable {
     guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
     let faults = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
     let delays = DelayBounds(faults.map { ($0.begins..<$0.ends, $0.planned) })
-    let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest)
+    let detection = faults.compactMap { ($0.action.fault as? any HuntedFault)?.detectionTime }.max() ?? .zero
+    let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest, detection)
     scenario.expectations = baseline.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
@@ -230,14 +264,24 @@ package struct HuntPoint: Sendable {
     // Shorten the run, which reveals little once the cluster has had time to recover from the last fault.
     let margin = max(span / 6, baseline.workload?.timeout ?? .zero)
     let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
-    let needed = scenario.expectations == baseline.expectations ? .zero : aftermath
+    let needed = scenario.expectations == baseline.expectations ? detection : aftermath
     var shift = needed - unused
+    if space.hasServices {
+      // The settle phase waits for a longer recovery, and ends as soon as the system has recovered.
+      let overrun = max(.zero, lastEnd + span / 6 - window.upperBound)
+      shift = min(needed, max(span / 2, delays.longest, Self.minAftermath)) - unused + overrun
+    }
     // A time limit can be exceeded only in a run that outlasts it.
     if let limit = group?.timeLimit, let workload = baseline.workload {
       let end = Instant.zero + lastEnd + delays.longest + limit + workload.timeout * 2
       shift = max(shift, min(end - workload.stop, baseline.duration))
     }
-    scenario.moveEnd(by: .milliseconds(shift.count / 1_000_000))
+    scenario.moveEnd(
+      by: shift.rounded(downTo: .milliseconds(1)),
+      evenIfUnobserved: lastEnd > window.upperBound && space.hasServices)
+    scenario.slowClients(by: scenario.duration.count / baseline.duration.count / Self.maxWorkGrowth)
+    // A server cannot be blamed for keeping connections that have gone silent.
+    if checksLeaks, detection == .zero, Self.canShowLeaks(faults) { scenario.expectations.append(.noLeaks) }
     if let stop = trial.setup.clientsStop { scenario.stopClients(at: .zero + stop) }
     for change in trial.setup.workloadChanges where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault in
@@ -249,6 +293,12 @@ package struct HuntPoint: Sendable {
       return planned
     }
     return scenario
+  }
+
+  /// Whether the faults are repetitions of one fault, so that some program outlives enough of them.
+  private static func canShowLeaks(_ faults: [ScheduledFault]) -> Bool {
+    faults.count >= LeakReport.minFaults && faults.allSatisfy { $0.action == faults[0].action && $0.trigger == nil }
+      && faults[0].action.sides.allSatisfy { $0.count == 1 }
   }
 
   /// Returns the length of the longest period in which at least one fault is always active. The program is given
@@ -263,45 +313,5 @@ package struct HuntPoint: Sendable {
       longest = max(longest, stretch.upperBound - stretch.lowerBound)
     }
     return longest
-  }
-}
-
-extension Scenario.Expectation {
-  var maxOutage: Nanoseconds? {
-    guard case .measure(let expected) = self, expected.measure == .unavailability, expected.direction == .atMost,
-      case .duration(let time) = expected.bound
-    else { return nil }
-    return time
-  }
-}
-
-extension Scenario {
-  /// Moves the end of the run by `time`. Does nothing if the scenario has neither a workload nor health checks,
-  /// because changing the duration could then change when the program's requests are sent.
-  fileprivate mutating func moveEnd(by time: Nanoseconds) {
-    guard workload != nil || cluster.program.processes?.hasHealthChecks == true else { return }
-    duration = duration + time
-    healAt = healAt + time
-    guard let old = workload else { return }
-    workload?.stop = old.stop + time
-    workload?.finalReads = old.finalReads.map { $0 + time }
-  }
-
-  /// Stops the workload early, at `time`. Also removes the `recovers` expectation, because recovery cannot be
-  /// measured without client operations.
-  mutating func stopClients(at time: Instant) {
-    guard let stop = workload?.stop else { return }
-    workload?.stop = min(stop, time)
-    removeRecoveryExpectation()
-  }
-
-  mutating func removeRecoveryExpectation() {
-    expectations.removeAll { if case .recovers = $0 { true } else { false } }
-    if expectations.isEmpty { expectations = [.safety] }
-  }
-
-  /// Returns the scenario with `key` set to `value`; nil if the program has no such key.
-  fileprivate func setting(_ key: String, to value: String) -> Scenario? {
-    try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: [(key, value)])
   }
 }

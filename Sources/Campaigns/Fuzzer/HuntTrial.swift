@@ -87,6 +87,18 @@ package struct HuntTrial: Sendable {
   package var setup = TrialSetup()
   package var faults: [ScheduledFault] = []
 
+  /// Adds a fault. An instantaneous one ignores `length`.
+  mutating func add(
+    _ action: FaultAction, at start: Nanoseconds, for length: Nanoseconds,
+    when armed: ScheduleBuilder.ArmedTrigger? = nil
+  ) {
+    let id = (faults.map(\.id).max() ?? 0) + 1
+    faults.append(
+      ScheduledFault(
+        id: id, action: action, at: armed?.since ?? start, length: action.isInstant ? .zero : length,
+        trigger: armed?.trigger, begins: start))
+  }
+
   /// Returns the trial with only the faults that started in `result`, and with their actual start times.
   package func asRun(in result: RunResult) -> HuntTrial {
     var trial = self

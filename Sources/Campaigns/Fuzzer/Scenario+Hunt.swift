@@ -1,5 +1,7 @@
 import FaultlineEngine
 import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
 import FaultlineScenarios
 
 extension Scenario {
@@ -25,5 +27,58 @@ extension Scenario {
     guard let limit = dropped.lazy.compactMap(\.maxOutage).first else { return notice }
     return notice + " To limit outages while a majority is up and connected, "
       + "expect `available: {grace: \(Units.text(limit))}`."
+  }
+}
+
+extension Scenario.Expectation {
+  var maxOutage: Nanoseconds? {
+    guard case .measure(let expected) = self, expected.measure == .unavailability, expected.direction == .atMost,
+      case .duration(let time) = expected.bound
+    else { return nil }
+    return time
+  }
+}
+
+extension Scenario {
+  /// Moves the end of the run by `time`. Does nothing if the scenario has neither a workload nor health checks,
+  /// because changing the duration could then change when the program's requests are sent.
+  mutating func moveEnd(by time: Nanoseconds, evenIfUnobserved: Bool) {
+    guard workload != nil || cluster.program.processes?.hasHealthChecks == true || evenIfUnobserved else { return }
+    duration = duration + time
+    healAt = healAt + time
+    guard let old = workload else { return }
+    workload?.stop = old.stop + time
+    workload?.finalReads = old.finalReads.map { $0 + time }
+  }
+
+  /// Lowers the rate of operations, so that an outage of minutes costs little more than a short one.
+  mutating func slowClients(by factor: Int64) {
+    guard factor > 1, let pacing = workload?.pacing else { return }
+    let longestPause = Nanoseconds.seconds(1)
+    let lowestRate: UInt64 = 1_000
+    workload?.pacing =
+      switch pacing {
+      case .think(let time, let inFlight):
+        .think(max(time, min(longestPause, max(time, .milliseconds(1)) * factor)), inFlight: inFlight)
+      case .rate(let rate): .rate(milliPerSecond: min(rate, max(lowestRate, rate / UInt64(factor))))
+      }
+  }
+
+  /// Stops the workload early, at `time`. Also removes the `recovers` expectation, because recovery cannot be
+  /// measured without client operations.
+  mutating func stopClients(at time: Instant) {
+    guard let stop = workload?.stop else { return }
+    workload?.stop = min(stop, time)
+    removeRecoveryExpectation()
+  }
+
+  mutating func removeRecoveryExpectation() {
+    expectations.removeAll { if case .recovers = $0 { true } else { false } }
+    if expectations.isEmpty { expectations = [.safety] }
+  }
+
+  /// Returns the scenario with `key` set to `value`; nil if the program has no such key.
+  func setting(_ key: String, to value: String) -> Scenario? {
+    try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: [(key, value)])
   }
 }

@@ -34,9 +34,12 @@ package struct Scheduler {
   }
 
   /// Plans the run with a 1-based number. Without `corpora`, runs are independent of each other.
-  package func job(_ number: Int, _ corpora: [Corpus]?) -> FuzzJob {
+  ///
+  /// - Parameter surveyed: how many of the earlier numbers went to the survey of services.
+  package func job(_ number: Int, _ corpora: [Corpus]?, surveyed: Int = 0) -> FuzzJob {
     let draws = Draws(seed: seed, stream: UInt64(number), odds: points[0].plan.odds)
-    let opening = openings[(number - 1) % 2].dropFirst((number - 1) / 2).first
+    let rank = max(1, number - surveyed)
+    let opening = openings[(rank - 1) % 2].dropFirst((rank - 1) / 2).first
     let point = opening?.point ?? choosePoint(number, corpora, draws)
     let corpus = corpora?[point] ?? Corpus()
     let entry = opening == nil ? chooseEntry(in: corpus, nodes: points[point].space.hosts.nodes.count, draws) : nil
@@ -44,7 +47,7 @@ package struct Scheduler {
       number: number, point: point, opening?.recipe ?? entry.map { .mutation($0) } ?? .random, seed: draws.word())
     job.knowledge = corpora == nil ? nil : corpus.knowledge
     // A bug of the first start would otherwise end most runs. The first pattern at each point looks for such bugs.
-    let isFirstPattern = !number.isMultiple(of: 2) && number / 2 < points.count
+    let isFirstPattern = !rank.isMultiple(of: 2) && rank / 2 < points.count
     job.isStartDurable = !isFirstPattern && !draws.happens(.freshStart)
     if opening == nil { job.avoidedKinds = kindsToAvoid(in: corpus, at: points[point], draws) }
     return job

@@ -24,6 +24,10 @@ package struct TrialRecord: Codable, Sendable {
   /// The ID of the finding that the run rechecked.
   package var recheck: String?
   package var feedback: RunFeedback?
+  /// Nil unless the run is an experiment on services, or their baseline run.
+  package var matrix: [HuntReport.MatrixRow]?
+  /// Nil unless the run is the baseline run of services.
+  package var dependencies: [Dependency]?
   /// The schedule of a hunt's run; nil if the run passed and has nothing to explore.
   package var schedule: StoredTrial?
 

@@ -16,8 +16,9 @@ package struct SuiteCommand {
   ///
   /// - Throws: `CommandError` if there is no such program.
   package init(_ arguments: [String]) throws {
-    self.arguments = arguments
-    let name = arguments[0]
+    // The command `faults` exists only in the simulation, so a shell has to find it there.
+    self.arguments = arguments[0] == "faults" ? ["sh", "-c", "exec \"$@\"", "sh"] + arguments : arguments
+    let name = self.arguments[0]
     let searched = (environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
     let candidates = (name.contains("/") ? [name] : searched).map { absolutePath($0, in: "") }
     guard let program = candidates.first(where: CommandResolver.isProgram) else {

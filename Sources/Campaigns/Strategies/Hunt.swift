@@ -158,6 +158,7 @@ private final class HuntSearch: Strategy {
       _ = try trials.add(report, record, point: 0)
     }
     trials.stored.plan = plan(assertions: summary.marks.filter { MarkCount.isProperty($0.name) })
+    trials.stored.plan.baselineRows = record.matrix
     let rechecks = trials.stored.ledger.rechecks(at: points)
     fuzzer.rechecks = rechecks.due
     trials.stored.plan.excluded = rechecks.excluded
@@ -221,6 +222,10 @@ private final class HuntSearch: Strategy {
       return (index, stored)
     }
     fuzzer.resume(after: trials.stored.ledger.runs.filter { $0.number > 0 }.map { ($0.number, $0.record) })
+    if fuzzer.remainingExperiments > 0 {
+      let count = HumanFormat.count(UInt64(fuzzer.remainingExperiments), "run")
+      options.log("The hunt begins with \(count) that try one fault on one dependency or call.")
+    }
     var strategy = self
     let stop = try trials.campaign.store.run(
       &strategy, subject: target.subject
@@ -235,6 +240,7 @@ private final class HuntSearch: Strategy {
       return trials.hasTime
     }
     line.clear()
+    trials.stored.plan.remainingExperiments = fuzzer.remainingExperiments
     trials.stored.inherited = fuzzer.inherited.map(\.trial)
     try trials.save()
     guard stop != .interrupted else {

@@ -21,6 +21,10 @@ struct TrialPlan: Codable {
   var assertions: [String: Bool] = [:]
   /// The IDs of the findings whose faults the scenario no longer allows.
   var excluded: [String] = []
+  /// The rows of the resilience matrix for the run without faults; nil without services.
+  var baselineRows: [HuntReport.MatrixRow]?
+  /// The number of experiments on services that the last search did not get to.
+  var remainingExperiments: Int?
   /// Nil for a hunt.
   var crashes: CrashPlan?
   /// The shards whose runs the store has.
@@ -102,7 +106,11 @@ struct StoredTrials {
     report.runs = Dictionary(runs.map { ($0.record.verdict.rawValue, 1) }, uniquingKeysWith: +)
     report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario))
     report.findings = ledger.report.map { describe($0.finding, $0.entry, in: results.directory) }
-    report.notices = plan.notices
+    report.notices = plan.notices + report.tested.matrix.leakNotices
+    if let count = plan.remainingExperiments, count > 0, !plan.isMerged {
+      report.notices.append(
+        "The resilience matrix lacks \(HumanFormat.count(UInt64(count), "run")). Rerun the command to continue.")
+    }
     if case let missed = report.tested.rareEvents.filter({ $0.runs == 0 }), !missed.isEmpty {
       report.notices.append("Never reached: \(missed.map(\.name).joined(separator: ", ")).")
     }
@@ -157,6 +165,8 @@ struct StoredTrials {
       sum.effective = counts.reduce(0) { $0 + $1.effective }
       return sum
     }.sorted { ($0.kind, $0.target) < ($1.kind, $1.target) }
+    let experiments = records.flatMap { $0.matrix ?? [] }
+    tested.matrix = experiments.isEmpty ? [] : (plan.baselineRows ?? []) + experiments
     tested.failovers = plan.findsLeader ? records.reduce(0) { $0 + $1.failovers } : nil
     tested.restarts = records.reduce(0) { $0 + $1.restarts }
     tested.automaticRestarts = records.reduce(0) { $0 + $1.automaticRestarts }

@@ -200,8 +200,9 @@ final class TrialCampaign {
   }
 }
 
-extension HuntReport {
-  package var json: Data {
+extension Encodable {
+  /// The value as one line of JSON, with the property names in snake case.
+  package var snakeCaseJSON: Data {
     get throws {
       let encoder = JSONEncoder()
       encoder.keyEncodingStrategy = .convertToSnakeCase
@@ -211,6 +212,10 @@ extension HuntReport {
         (String(decoding: try encoder.encode(self), as: UTF8.self).replacing("\u{A0}", with: " ") + "\n").utf8)
     }
   }
+}
+
+extension HuntReport {
+  package var json: Data { get throws { try snakeCaseJSON } }
 
   /// Writes the report as HTML, JSON and Markdown.
   package func write(to directory: String) throws {

@@ -6,7 +6,7 @@ import FaultlineText
 
 extension RunResult {
   /// A description of the run's outcome, including any data loss caused by faults.
-  package var sentence: String { summary().sentence + (violations.isEmpty ? "" : losses.map { " (\($0))" } ?? "") }
+  package var sentence: String { summary().sentence + (violations.isEmpty ? "" : cause.map { " (\($0))" } ?? "") }
 }
 
 extension KnownFinding.Reproduction {

@@ -7,7 +7,9 @@ import FaultlineScenarios
 /// Collects the evidence that supports the verdict on each expectation.
 struct EvidenceCollector {
   /// The fault kinds that can destroy a node's stored data.
-  private static let dataLossFaults = ["crash", "power", "wipe", "restart", "rolling_restart", "damage"]
+  private static let dataLossFaults = [
+    "crash", "power", "wipe", "restart", "rolling_restart", "damage", "new_address",
+  ]
 
   let clients: ClientMeasures
   let history: History
@@ -27,7 +29,8 @@ struct EvidenceCollector {
     case .eventually(let check):
       guard case .passed = processes?.settling?.commands[check] else { return CheckEvidence(.checks, count: 0) }
       return evidence(.checks, at: [clients.end], after: last(of: faults))
-    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .sometimes: return service
+    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .noLeaks, .sometimes:
+      return service
     }
   }
 
@@ -62,7 +65,9 @@ struct EvidenceCollector {
   private var service: CheckEvidence? {
     let fault = clients.scenario.settle.skipped.contains(.serviceRecovers) ? nil : last(of: faults)
     guard clients.scenario.workload?.isSuite ?? true else {
-      return evidence(.operations, at: clients.operations.filter(\.isServed).map(\.invoked), after: fault)
+      let served = clients.operations.filter(\.isServed)
+      let times = clients.scenario.areFaultsStartedByTests ? served.map(\.ended) : served.map(\.invoked)
+      return evidence(.operations, at: times, after: fault)
     }
     let results = processes?.health.flatMap(\.results) ?? []
     return results.isEmpty

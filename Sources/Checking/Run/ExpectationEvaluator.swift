@@ -81,8 +81,22 @@ struct ExpectationEvaluator {
       group?.redundancy?.finding(within: bound, hasRandomFaults: hasRandomFaults) ?? unknownMembers(expectation)
     case .measure(let bound): measure(bound)
     case .eventually(let check): eventually(check)
+    case .noLeaks: noLeaks
     case .sometimes(let awaited): sometimes(awaited)
     }
+  }
+
+  private var noLeaks: Finding {
+    let name = Scenario.Expectation.noLeaks.name
+    let report = processes?.settling?.leaks ?? LeakReport()
+    if let leak = report.leaks.first {
+      return Finding(violated: name, detail: leak.sentence, cause: "\(leak.host) \(leak.resource)")
+    }
+    guard !report.checkedHosts.isEmpty else {
+      let detail = "not checked: no program kept running through \(LeakReport.minFaults) faults"
+      return Finding(name: name, outcome: .inconclusive, detail: detail)
+    }
+    return Finding(name: name, outcome: .passed, detail: "nothing grew on \(report.checkedHosts.listed)")
   }
 
   private func unknownMembers(_ expectation: Scenario.Expectation) -> Finding {
@@ -316,6 +330,7 @@ extension Scenario.Expectation {
     case .redundancy: "redundancy"
     case .measure(let bound): bound.measure.name
     case .eventually: "eventually"
+    case .noLeaks: "no_leaks"
     case .sometimes: "sometimes"
     }
   }

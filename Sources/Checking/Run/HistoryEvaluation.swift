@@ -98,7 +98,7 @@ extension Scenario {
       switch $0 {
       case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
       case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .available, .redundancy, .measure,
-        .eventually, .sometimes:
+        .eventually, .noLeaks, .sometimes:
         false
       }
     }

@@ -1,9 +1,16 @@
+import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 
 /// A record of how real programs recovered from faults, for reports and diagnoses.
 package struct RecoveryRecord: Hashable, Sendable {
+  struct HealthCheck: Hashable, Sendable {
+    let process: Int
+    let at: Instant
+    let hasPassed: Bool
+  }
+
   /// The server exits that were followed by an automatic restart.
   package let exits: [ProcessExit]
   package let failovers: Int
@@ -13,6 +20,10 @@ package struct RecoveryRecord: Hashable, Sendable {
   package let isComplete: Bool
   let hasDamagedNodes: Bool
   let waits: [String]
+  let healthChecks: [HealthCheck]
+  let calls: [ServiceCall]
+  package let dependencies: [Dependency]
+  package let leaks: LeakReport
   /// A summary of the settle and verify phases, or nil if they did not complete (see `isComplete`).
   let sentence: String?
 
@@ -23,6 +34,12 @@ package struct RecoveryRecord: Hashable, Sendable {
     isComplete = report.settling?.failures.isEmpty == true
     hasDamagedNodes = report.settling?.damagedNodes.isEmpty == false
     waits = report.settling?.waits ?? []
+    healthChecks = report.health.flatMap { record in
+      record.results.map { HealthCheck(process: record.process, at: $0.at, hasPassed: $0.failure == nil) }
+    }
+    calls = report.calls
+    dependencies = report.dependencies
+    leaks = report.settling?.leaks ?? LeakReport()
     sentence = isComplete ? report.settling.map(Self.describe) : nil
   }
 

@@ -20,7 +20,7 @@ extension RunResult {
     var result = self
     var search = LossSearch(self, while: shouldContinue)
     result.losses = try search.cause()
-    var clauses = [result.losses].compactMap(\.self)
+    var clauses = [result.cause].compactMap(\.self)
     let first = findings.firstIndex { $0.outcome == .violated }
     if violations.isEmpty, let first, findings[first].isAboutLiveness {
       clauses += recovery.waits.prefix(Self.maxWaits)
@@ -31,6 +31,9 @@ extension RunResult {
     result.findings[index].detail += " (\(clauses.joined(separator: "; ")))"
     return result
   }
+
+  /// The data loss that caused the failure if `diagnosed` has found one, or else the calls that faults interrupted.
+  package var cause: String? { losses ?? interruptedCalls }
 
   private static let maxWaits = 2
 }

@@ -21,6 +21,7 @@ int64_t vt_write_no_sigpipe(int descriptor, const char *bytes, size_t count) {
 }
 void vt_destroy(vt_machine *machine) {}
 void vt_reboot(vt_machine *machine) {}
+void vt_configure_network(vt_machine *machine, uint32_t ip, vt_tcp_settings tcp) {}
 int vt_pid(const vt_machine *machine) { return 0; }
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) { return (vt_state){0}; }
 void vt_abandon_runs(void) {}

@@ -34,6 +34,24 @@ extension ComposeFile {
     return Tree(pairs, at: service.field.value.location)
   }
 
+  /// Returns the `sysctls` that a scenario can set.
+  mutating func sysctls(of service: Service) throws(ScenarioError) -> Tree {
+    let supported = ["keepalive_time", "keepalive_intvl", "keepalive_probes", "retries2"].map {
+      "net.ipv4.tcp_" + $0
+    }
+    let location = service.field.value.location
+    var values: [String: Tree] = [:]
+    for (entry, value) in try service.field.given("sysctls")?.pairs().sorted(by: { $0.key < $1.key }) ?? [] {
+      guard supported.contains(entry) else {
+        warnings.ignore("sysctls.\(entry)", service.field.element(value), in: service.name)
+        continue
+      }
+      values[entry] = Tree(
+        variables.revealed(try service.field.element(value).text("a number")), at: value.location)
+    }
+    return Tree(values, at: location)
+  }
+
   private static func range(_ text: Substring) -> ClosedRange<UInt16>? {
     let ends = text.split(separator: "-").map { UInt16($0) ?? 0 }
     guard let low = ends.first, let high = ends.last, ends.count <= 2, low > 0, low <= high else { return nil }

@@ -9,7 +9,7 @@ extension ComposeFile {
   private static let supportedKeys = """
     image build command entrypoint environment env_file user working_dir hostname container_name volumes tmpfs configs secrets \
     network_mode stop_signal \
-    healthcheck depends_on restart networks links deploy scale profiles labels init expose ports
+    healthcheck depends_on restart networks links deploy scale profiles labels init expose ports sysctls
     """.split(separator: " ").map(String.init)
 
   /// Returns the `server` section for one replica of a service.
@@ -27,6 +27,7 @@ extension ComposeFile {
     warnings.ignore(
       keysOf: field.inner("deploy"), "deploy.", besides: ["replicas", "mode", "restart_policy"], in: service.name)
     var keys = ["depends_on": try dependencies(of: service), "ports": try publishedPorts(of: service)]
+    keys["sysctls"] = try sysctls(of: service)
     try addNames(of: service, replica: replica, to: &keys)
     try shareNetwork(of: service, replica: replica, in: &keys)
     if let toxiproxy = try toxiproxy(of: service), images?.inner(service.name) == nil {

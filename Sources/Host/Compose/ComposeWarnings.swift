@@ -8,7 +8,7 @@ struct ComposeWarnings {
   private static let essentialKeys = Set(
     """
     cap_add cgroup device_cgroup_rules devices dns dns_opt dns_search domainname external_links extra_hosts gpus \
-    group_add ipc mac_address models pid post_start pre_start pre_stop privileged runtime stdin_open sysctls tty ulimits \
+    group_add ipc mac_address models pid post_start pre_start pre_stop privileged runtime stdin_open tty ulimits \
     use_api_socket userns_mode uts volumes_from networks.ipv4_address networks.ipv6_address networks.link_local_ips \
     networks.mac_address networks.interface_name volumes.driver volumes.driver_opts volumes.external
     """.split(separator: " ").map(String.init))
@@ -32,7 +32,9 @@ struct ComposeWarnings {
   mutating func ignore(_ key: String, _ field: Field, in owner: String) {
     let place = place(of: field, in: owner)
     if ignored[key]?.contains(place) != true { ignored[key, default: []].append(place) }
-    if Self.essentialKeys.contains(key), !field.isFalse { recordMissing(key, field, in: owner) }
+    if Self.essentialKeys.contains(key) || key.hasPrefix("sysctls."), !field.isFalse {
+      recordMissing(key, field, in: owner)
+    }
   }
 
   mutating func ignore(keysOf field: Field?, _ prefix: String, besides used: [String], in owner: String) {

@@ -27,6 +27,8 @@ package struct MachineChecker: ProgramChecker {
   private var host: MachineHost?
   /// Nil unless the scenario has a `membership`.
   var groupRecorder: GroupRecorder?
+  /// Nil unless the scenario has services.
+  var services: (settings: ServerSettings, log: CallLog)?
   package var group: GroupRecord? { groupRecorder?.record }
   package var processes: ProcessReport? { report }
   package var violations: [Violation] { report.violations }
@@ -51,6 +53,7 @@ package struct MachineChecker: ProgramChecker {
       report.violate(violation.invariant, on: violation.process, at: now, violation.detail)
     }
     ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
+    if services != nil { logCalls(input, effects, on: host, at: now) }
     if host.configuration.telemetry.capturesPackets { capture(effects, at: now) }
     for var point in exchange(&host.observer.crashPoints, with: []) {
       point.at = .zero + (now - (readyAt ?? now))
@@ -119,12 +122,25 @@ package struct MachineChecker: ProgramChecker {
     effects.items.forEachBorrowed { effect in
       switch effect {
       case .begin(let request, let operation): host.ledger.begin(operation.value, request, by: host.index, at: now)
-      case .reply(let request, let outcome): host.ledger.end(request, with: outcome)
+      case .reply(let request, let outcome): host.ledger.end(request, with: outcome, at: now)
       case .send(.packet(let message), _, _, _):
         if [.syn, .datagram].contains(message.packet.kind) { host.ledger.lastDials[host.index] = now }
       default: break
       }
     }
+  }
+
+  private mutating func logCalls(
+    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
+  ) {
+    if case .message(.packet(let message), _) = input {
+      services?.log.observe(received: message.packet, by: host, at: now)
+    }
+    effects.items.forEachBorrowed { effect in
+      guard case .send(.packet(let message), _, _, _) = effect else { return }
+      services?.log.observe(sent: message.packet, by: host, at: now)
+    }
+    if case .timerFired = input { services?.log.observeTimeouts(on: host, at: now) }
   }
 
   private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
@@ -137,6 +153,7 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func observeCrash(process: Int, at now: Instant) {
     settingUp[process] = nil
+    services?.log.observeCrash(of: process, at: now)
     groupRecorder?.observeCrash(of: NodeID(UInt32(process)), at: now)
     host?.ledger.dropOperations(of: process)
     host?.ledger.witness?.observeCrash()
@@ -151,6 +168,12 @@ package struct MachineChecker: ProgramChecker {
       let reason = host.lifecycle.membership?.inconclusiveReason ?? host.lifecycle.healing?.inconclusiveReason
     {
       report.inconclusiveReasons.append(host.secrets.sanitized(reason))
+    }
+    if let (settings, log) = services, let host, let readyAt {
+      report.calls = log.calls
+      report.dependencies =
+        DependencyFinder(settings: settings, log: log, hosts: host.lifecycle.allHosts, period: readyAt..<end)
+        .dependencies
     }
     report.tests = host?.lifecycle.suite?.results
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
@@ -187,6 +210,7 @@ package struct MachineChecker: ProgramChecker {
     let sharedNetworks = system.hosts.filter { $0.sharedNetwork?.owner === $0 }.compactMap(\.sharedNetwork)
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
+      phases.observeFaults(simulation.faultCount, at: simulation.now)
       control.advance(&simulation, system.hosts)
       requestedFaults?.advance(&simulation, system.hosts)
       for network in sharedNetworks { network.advance(&simulation) }

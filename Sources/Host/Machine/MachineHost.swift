@@ -39,7 +39,8 @@ final class MachineHost: @unchecked Sendable {
   let observer: MachineObserver
   let configuration: HostConfiguration
   let lifecycle: ClusterLifecycle
-  let placeholders: [String: String]
+  /// The values of placeholders, with the addresses that the nodes had at this host's last start.
+  private(set) var placeholders: [String: String]
 
   /// The machine that runs the processes, or nil before the first start. It is created lazily, so that it is
   /// created on the simulation thread.
@@ -69,8 +70,11 @@ final class MachineHost: @unchecked Sendable {
   var orders = ServerOrders()
   var dispensableCalls = DispensableCalls()
   var crashDump = CrashDump()
-  var middlebox = Middlebox()
   var sharedNetwork: SharedNetwork?
+  var middlebox: Middlebox
+  var lookups = NameLookups()
+  /// Whether the host gets another address at its next start.
+  private var needsNewAddress = false
 
   /// The effects produced in the current step.
   var effects = Effects<MachineProgram>()
@@ -92,6 +96,8 @@ final class MachineHost: @unchecked Sendable {
     placeholders = connectsHosts ? cluster.placeholders(of: index) : [:]
     network = MachineNetwork(
       NetworkStack(ip: cluster.ip(of: index)) { connectsHosts && cluster.host(at: $0) != nil })
+    middlebox = Middlebox(cluster)
+    network.currentAddress = { cluster.owner(of: $0).map(cluster.ip) ?? $0 }
     observer = configuration.makeObserver(for: index)
     observer.awaitsCluster = !lifecycle.isReady
   }
@@ -167,6 +173,8 @@ final class MachineHost: @unchecked Sendable {
   private func start(_ recovered: Recovered<DirectoryRecord>) throws {
     precondition(role == nil, "an incarnation must end before the next one starts")
     update(to: faults)
+    if exchange(&needsNewAddress, with: false) { try move() }
+    if configuration.connectsHosts { placeholders = cluster.placeholders(of: index) }
     if recovered.isNewDisk { disk?.wipe() }
     if !history.hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
       image.emptyTemporaryDirectories(in: root)
@@ -207,7 +215,9 @@ final class MachineHost: @unchecked Sendable {
     virtual?.setDisk(isFull: state.disk.isFull)
     disk?.isFull = state.disk.isFull
     observer.errors = state.callErrors
-    let startsClocks = middlebox.update(to: state.connectionFaults)
+    if state.networkFaults.contains(where: { $0.fault is NewAddress }) { needsNewAddress = true }
+    lookups.update(to: state.networkFaults, addresses: cluster.addresses)
+    let startsClocks = middlebox.update(to: state.networkFaults)
     if releases { virtual?.releaseThreads() }
     return releases || stopsOrStarts || startsClocks
   }
@@ -321,6 +331,7 @@ final class MachineHost: @unchecked Sendable {
       do { try makeMachine() } catch { throw ProcessFailure(limit: "the host", "cannot start: \(error)") }
       update(to: faults)
     }
+    virtual?.configureNetwork(program.tcp)
     return isInspectionOnly ? IdleRole() : new
   }
 

@@ -31,6 +31,9 @@ package struct CachedSetup: Sendable {
       command.shufflesThreads = false
       self.command = command
       self.files = files
+      var image = image
+      // The setup runs on a machine that has no name server.
+      image.listsHosts = true
       self.image = image
       self.ip = ip
       self.limits = limits

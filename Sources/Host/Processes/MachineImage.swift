@@ -51,6 +51,8 @@ package struct MachineImage: Hashable, Sendable {
   /// The location of each volume in the `RunVolumes` store, keyed by target path.
   package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
+  /// Whether `/etc/hosts` lists the hosts. If not, programs have to ask the name server.
+  package var listsHosts = true
   /// The contents of additional files below `/dev`, keyed by path. A file that begins with `#!` is executable.
   package var tools: [String: String] = [:]
 
@@ -158,7 +160,8 @@ package struct MachineImage: Hashable, Sendable {
   /// The content of the generated system files, such as `/etc/hosts`, keyed by path.
   private var files: KeyValuePairs<String, String> {
     [
-      "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
+      "/etc/hosts": "127.0.0.1 localhost\n"
+        + (listsHosts ? hosts : []).map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
       "/etc/hostname": name + "\n",
       "/etc/resolv.conf": "nameserver 127.0.0.11\n",
       "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\nprotocols: files\nservices: files\n",

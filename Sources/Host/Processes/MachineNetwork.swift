@@ -16,6 +16,8 @@ package final class MachineNetwork {
 
   /// The address to which each port of localhost leads, unless a local program listens on it.
   package var publishedPorts: [UInt16: SocketAddress] = [:]
+  /// Returns the present address of the node that started with the given one.
+  package var currentAddress: (UInt32) -> UInt32 = { $0 }
   /// The address that each socket was asked to connect to, if that is a published port.
   private var requestedPeers: [Int: SocketAddress] = [:]
 
@@ -28,7 +30,7 @@ package final class MachineNetwork {
     guard isLocalhost, let target = publishedPorts[address.port], stack.listener(on: address.port) == nil else {
       return address
     }
-    return target
+    return SocketAddress(ip: currentAddress(target.ip), port: target.port)
   }
 
   /// Executes a socket call and returns its result or a negative `errno`.
@@ -151,6 +153,7 @@ extension SocketOptions {
         .seconds(Int64(options.keep_idle)), .seconds(Int64(options.keep_interval)), Int(options.keep_count)
       )
     }
+    retries = Int(options.retries)
     if options.user_timeout > 0 { userTimeout = .milliseconds(Int64(options.user_timeout)) }
   }
 }

@@ -25,6 +25,8 @@ package struct StoppedProcess {
   package var name: String { Self.name(of: threads[0].pid) }
   /// The sorted names of the system calls in which the process's threads are blocked.
   package var blockingCalls: [String] { Set(threads.compactMap { VirtualMachine.name(ofCall: $0.call) }).sorted() }
+  package var threadCount: Int { threads.count }
+  package var descriptorCount: Int { FileTree.names(in: "/proc/\(threads[0].tid)/fd").count }
   /// The path of the process's executable, as programs see it.
   private var executable: String {
     (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(threads[0].tid)/exe")) ?? name

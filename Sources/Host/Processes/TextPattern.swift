@@ -3,6 +3,8 @@ import Foundation
 
 /// A regular expression for program output. `^` and `$` match at line boundaries.
 package struct TextPattern: Hashable, Sendable {
+  private static let maxBacktrackingReports = 20
+
   private let expression: NSRegularExpression
   package var text: String { expression.pattern }
 
@@ -13,12 +15,26 @@ package struct TextPattern: Hashable, Sendable {
   }
 
   /// Compiles a built-in pattern, which must be valid.
-  init(known text: String) {
+  package init(known text: String) {
     guard let pattern = TextPattern(text) else { preconditionFailure("a built-in pattern must be valid") }
     self = pattern
   }
 
   func matches(_ text: String) -> Bool { find(in: text) != nil }
+
+  /// Whether the pattern matches within a fixed number of steps. A pattern that backtracks without end does not.
+  package func matchesQuickly(_ text: String) -> Bool {
+    // Progress is reported at each start position, and after every 10,000 steps of backtracking.
+    var reportsLeft = text.utf16.count + Self.maxBacktrackingReports
+    var isMatch = false
+    expression.enumerateMatches(in: text, options: .reportProgress, range: NSRange(text.startIndex..., in: text)) {
+      match, _, stop in
+      isMatch = isMatch || match != nil
+      reportsLeft -= 1
+      if isMatch || reportsLeft <= 0 { stop.pointee = true }
+    }
+    return isMatch
+  }
 
   package static func == (left: TextPattern, right: TextPattern) -> Bool { left.text == right.text }
   package func hash(into hasher: inout Hasher) { hasher.combine(text) }

@@ -16,6 +16,16 @@ package struct MachineLimits: Hashable, Sendable {
   package init() {}
 }
 
+/// The sysctls below `net.ipv4` that a scenario can set, with the defaults of tcp(7). Times are in seconds.
+package struct TCPSettings: Hashable, Sendable {
+  package var keepaliveTime: Int32 = 7_200
+  package var keepaliveInterval: Int32 = 75
+  package var keepaliveProbes: Int32 = 9
+  package var retries: Int32 = 15
+
+  package init() {}
+}
+
 /// A machine whose programs run deterministically on virtual time. Their output depends only on the seeds, the
 /// input and the timing of the input.
 ///
@@ -185,6 +195,15 @@ package final class VirtualMachine: HostedMachine {
 
   /// Resets the kernel state that outlives processes, such as the uptime and System V objects.
   package func reboot() { vt_reboot(machine) }
+
+  /// Applies the sysctls to new sockets, and shows programs the present address of the network stack.
+  package func configureNetwork(_ tcp: TCPSettings) {
+    guard let network else { return }
+    let settings = vt_tcp_settings(
+      keepalive_time: tcp.keepaliveTime, keepalive_interval: tcp.keepaliveInterval,
+      keepalive_probes: tcp.keepaliveProbes, retries: tcp.retries)
+    vt_configure_network(machine, network.stack.ip, settings)
+  }
 
   /// Returns the name of an x86-64 system call, or nil if it is unknown.
   package static func name(ofCall number: Int32) -> String? { vt_call_name(number).map { String(cString: $0) } }

@@ -1,18 +1,20 @@
 import ArgumentParser
 import FaultlineCommandCore
 import FaultlineExecutor
+import FaultlineHTML
 import FaultlineOutcomes
 import FaultlineScenarioLanguage
 import FaultlineStore
 import FaultlineStrategies
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// `faultline compare`: compares two stored sweeps, or scenarios and their baseline, seed by seed.
 struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "compare",
-    abstract: "Compare two sweeps seed by seed, or measure the effect of a setting.",
+    abstract: "Compare two sweeps or two hunts, or measure the effect of a setting.",
     usage: """
       faultline compare <before> <after> [<options>]
       faultline compare <scenarios> ... --baseline <key=value> --seeds <A..B> --out <dir> [<options>]
@@ -25,15 +27,19 @@ struct CompareCommand: ParsableCommand {
       A threshold fails if the mean difference exceeds it and the 95 % interval of the difference does not include \
       zero. 'failures' limits the number of seeds that fail only in the later sweep.
 
+      For two hunts in services, the command shows the rows of the resilience matrix that have changed. Thresholds \
+      apply to each row, and limit errors, longest_hang, recovery_time, amplification or failures.
+
       With --baseline, the command first sweeps every scenario twice: as written into DIR/with, and with the \
       baseline setting into DIR/without. The same command resumes an interrupted sweep.
 
-      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 there are no results, no \
+      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 2 the later hunt lacks rows that a threshold needs · 65 there are no results, no \
       scenarios or no common seeds · 70 with --baseline, a seed crashed, hung or ran out of memory · 130 interrupted.
       """)
 
   @Argument(
-    help: "The directories of the earlier and the later sweep. With --baseline, scenario files and directories.",
+    help:
+      "The directories of the earlier and the later sweep or hunt. With --baseline, scenario files and directories.",
     completion: .file())
   var paths: [String]
 
@@ -100,7 +106,11 @@ struct StoredComparison: ParsableArguments {
   }
 
   func run(before: String, after: String, report: String?, isQuiet: Bool) throws {
-    var comparison = try Comparison.of(try ResultSet.open(before), try ResultSet.open(after))
+    let (earlier, later) = (try ResultSet.open(before), try ResultSet.open(after))
+    if try earlier.kind() == .hunt, try later.kind() == .hunt {
+      return try compareHunts(earlier, later, report: report, isQuiet: isQuiet)
+    }
+    var comparison = try Comparison.of(earlier, later)
     for threshold in try thresholds { comparison.gates += try threshold.gates(comparison, path: after) }
     if let report { try OutputFile.write(ComparisonPage(comparison).bytes, to: report) }
     if format == .json {
@@ -110,6 +120,29 @@ struct StoredComparison: ParsableArguments {
       try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
     }
     if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }
+  }
+
+  private func compareHunts(_ before: ResultSet, _ after: ResultSet, report: String?, isQuiet: Bool) throws {
+    var comparison = MatrixComparison(try HuntReport(before), try HuntReport(after))
+    guard comparison.hasCommonRows else {
+      throw ResultError.bad(
+        path: after.directory,
+        "no row of the resilience matrix is in both hunts; expected two hunts in the same services")
+    }
+    for threshold in try thresholds { try comparison.apply(threshold, path: after.directory) }
+    let (headers, rows) = comparison.table(all: all)
+    if let report {
+      let page = HuntPage.comparison([before.directory, after.directory], comparison.sentences, headers, rows)
+      try OutputFile.write(page, to: report)
+    }
+    if format == .json {
+      try Terminal.write(Array(try comparison.snakeCaseJSON))
+    } else if !isQuiet {
+      let table = rows.isEmpty ? "" : TextTable(headers, rows).text + "\n"
+      try Terminal.print(table + comparison.sentences.map { $0 + "\n" }.joined())
+    }
+    if !comparison.exceeded.isEmpty { throw ExitCode(1) }
+    if !comparison.unchecked.isEmpty { throw ExitCode(2) }
   }
 }
 

@@ -10,7 +10,7 @@ package struct NetworkStack: Sendable {
   /// The maximum number of datagrams queued on a socket.
   private static let maxDatagrams = 256
 
-  package let ip: UInt32
+  package private(set) var ip: UInt32
   /// The monotonic clock of the host.
   package var clock = Instant.zero
   /// Returns whether an address is the primary address of a host.
@@ -79,6 +79,12 @@ package struct NetworkStack: Sendable {
     loopbackQueue = []
     changed = []
     deadline = .never
+  }
+
+  /// Changes the host's primary address, and drops all connections as `reboot` does.
+  package mutating func move(to address: UInt32) {
+    reboot()
+    ip = address
   }
 
   // MARK: Packets

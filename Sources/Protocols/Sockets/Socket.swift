@@ -46,6 +46,8 @@ package struct SocketOptions: Sendable {
   package var resetsOnClose = false
   package var keepalive: (idle: Nanoseconds, interval: Nanoseconds, count: Int)?
   package var userTimeout: Nanoseconds?
+  /// The number of retransmissions after which a connection times out (`tcp_retries2`).
+  package var retries = 15
   package var mayBroadcast = false
   package var loopsMulticast = true
   /// Whether the socket may bind a nonlocal address (`IP_FREEBIND`).

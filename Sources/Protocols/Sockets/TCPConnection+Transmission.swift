@@ -2,10 +2,9 @@ import FaultlinePrimitives
 
 /// Segment transmission and timeouts. The limits are the Linux defaults from tcp(7).
 extension TCPConnection {
-  /// The timeouts that correspond to `tcp_syn_retries`, `tcp_synack_retries`, `tcp_retries2` and `tcp_fin_timeout`.
+  /// The timeouts that correspond to `tcp_syn_retries`, `tcp_synack_retries` and `tcp_fin_timeout`.
   private static let connectTimeout = Nanoseconds.seconds(127)
   private static let acceptTimeout = Nanoseconds.seconds(63)
-  private static let retransmissionLimit = Nanoseconds.milliseconds(924_600)
   private static let orphanTimeout = Nanoseconds.seconds(60)
 
   /// The earliest timer deadline, at which `transmit` must be called.
@@ -16,6 +15,12 @@ extension TCPConnection {
     return min(min(first, .seconds(120)) * (1 << Int64(min(timeouts, 10))), .seconds(120))
   }
 
+  /// The time that `tcp_retries2` retransmissions take if the timeout doubles from 200 ms up to 120 s.
+  private var retransmissionLimit: Nanoseconds {
+    let doublings = Int64(min(options.retries, 9))
+    return .milliseconds(200) * ((2 << doublings) - 1) + .seconds(120) * (Int64(options.retries) - doublings)
+  }
+
   private var giveUpAt: Instant {
     guard retransmitAt != .never else { return isOrphan ? lastReceivedAt + Self.orphanTimeout : .never }
     if let limit = options.userTimeout { return waitingSince + limit }
@@ -23,7 +28,7 @@ extension TCPConnection {
       return waitingSince + (state == .synSent ? Self.connectTimeout : Self.acceptTimeout)
     }
     // A peer may keep its window closed as long as it responds to probes.
-    return (highest > acknowledged ? waitingSince : max(waitingSince, lastReceivedAt)) + Self.retransmissionLimit
+    return (highest > acknowledged ? waitingSince : max(waitingSince, lastReceivedAt)) + retransmissionLimit
   }
 
   private var keepaliveAt: Instant {

@@ -25,6 +25,21 @@ package struct HuntPage {
     }
   }
 
+  /// Returns the page that compares the resilience matrices of two hunts.
+  package static func comparison(
+    _ directories: [String], _ sentences: [String], _ headers: [String], _ rows: [[String]]
+  )
+    -> [UInt8]
+  {
+    PageFrame.page("compare: \(directories.joined(separator: ", "))", ["compare"] + directories) { html in
+      html.element("section class=\"tested\"") { html in
+        html.element("h2", "Changes of the resilience matrix")
+        for sentence in sentences { html.element("p", sentence) }
+        html.table(headers: headers, numbers: [], rows: rows.map { $0.map(Markup.Cell.text) })
+      }
+    }
+  }
+
   private static func add(_ finding: HuntReport.Finding, _ prefix: String, to html: inout Markup) {
     let kind = finding.verdict.isFailure ? "violation" : finding.state == .fixed ? "pass" : "inconclusive"
     html +=

@@ -30,6 +30,9 @@ extension HuntReport {
   private static func overview(of scenario: Scenario) -> [String] {
     var lines = ["\(scenario.name), \(scenario.counts)."]
     if !scenario.runs.isEmpty { lines.append(scenario.tested.effects) }
+    if !scenario.tested.matrix.isEmpty {
+      lines.append("\n" + TextTable(MatrixRow.headers, scenario.tested.matrix.table).text)
+    }
     lines += scenario.notices
     if let reason = scenario.tested.inconclusive.first {
       lines.append("Example of the most frequent inconclusive result: \(reason.name).")
@@ -103,6 +106,7 @@ extension HuntReport.Tested {
   package var tables: [(headers: [String], rows: [[String]])] {
     func rows(_ counts: [HuntReport.Count]) -> [[String]] { counts.map { [$0.name, "\($0.runs)"] } }
     return [
+      (HuntReport.MatrixRow.headers, matrix.table),
       (
         ["fault", "target", "injected", "had an effect"],
         faults.map { [$0.kind, $0.target, "\($0.injected)", "\($0.effective)"] }

@@ -115,6 +115,8 @@ package struct HuntReport: Encodable, Sendable {
   package struct Tested: Encodable, Sendable {
     package var runsWithEffect = 0
     package var faults: [FaultCount] = []
+    /// The resilience matrix; empty unless the scenario has services.
+    package var matrix: [MatrixRow] = []
     /// Nil if the program has no known leader.
     package var failovers: Int?
     package var restarts = 0

@@ -178,6 +178,8 @@ extension FaultRecord {
     case .connectionsForgotten: HumanFormat.count(count, one: "connection forgotten", many: "connections forgotten")
     case .connectionsCut: HumanFormat.count(count, one: "connection cut", many: "connections cut")
     case .responsesLost: HumanFormat.count(count, one: "response lost", many: "responses lost")
+    case .requestsLost: HumanFormat.count(count, one: "request lost", many: "requests lost")
+    case .lookupsAffected: HumanFormat.count(count, one: "lookup affected", many: "lookups affected")
     case .threadsHeld: HumanFormat.count(count, one: "thread held", many: "threads held")
     case .callsFailed: HumanFormat.count(count, one: "system call failed", many: "system calls failed")
     case .readingsFalsified: HumanFormat.count(count, one: "wrong reading", many: "wrong readings")

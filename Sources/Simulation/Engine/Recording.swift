@@ -77,7 +77,7 @@ import FaultlineTelemetry
       processesKilled, commandsGiven, clocksRead, syncedRecordsLost, recordsSpared, disksSpared, readingsFalsified,
       changesLost, threadsHeld, callsFailed, hostsStopped, serversStopped, serversKilled, serversStarted,
       nodesRetired,
-      actionsFailed, connectionsForgotten, connectionsCut, responsesLost
+      actionsFailed, connectionsForgotten, connectionsCut, responsesLost, requestsLost, lookupsAffected
 
     @usableFromInline package var name: StaticText {
       switch self {
@@ -122,6 +122,8 @@ import FaultlineTelemetry
       case .connectionsForgotten: "connections_forgotten"
       case .connectionsCut: "connections_cut"
       case .responsesLost: "responses_lost"
+      case .requestsLost: "requests_lost"
+      case .lookupsAffected: "lookups_affected"
       case .threadsHeld: "threads_held"
       case .callsFailed: "calls_failed"
       }

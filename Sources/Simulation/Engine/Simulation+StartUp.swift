@@ -117,5 +117,8 @@ extension Simulation {
     return faults.records.flatMap(\.occurrences).compactMap(\.until).max() ?? .zero
   }
 
+  /// The number of faults that have begun so far.
+  package var faultCount: Int { faults.records.reduce(0) { $0 + $1.occurrences.count } }
+
   package mutating func setRestartDelay(_ delay: Nanoseconds) { plan.restartAfter = delay }
 }

@@ -94,6 +94,7 @@ package struct ExpectationParameters {
       ),
       ("committed_reads", "Checks that every read, even a stale one, returns a committed state.", .committedReads),
       ("equal_replicas", "Checks that all servers return the same responses to the final reads.", .equalReplicas),
+      ("no_leaks", "Checks that no server's connections, descriptors or threads grow with each fault.", .noLeaks),
       (
         "available", "Checks that clients are served whenever a majority of the members is up and connected.",
         .available(grace: Scenario.defaultGrace)

@@ -23,6 +23,10 @@ extension HuntPlan {
     .written { !$0.exemptNodes.isEmpty }.otherwise("none")
     Key("clock_error", \.clockError, .positiveDuration, "The maximum wall-clock error that the hunt introduces.")
     Key(
+      "longest_outage", \.longestOutage, .duration(.zero ... .seconds(86_400)),
+      "How long the long outages of a service's dependencies last, or `0s` for none. The run grows to fit them."
+    ).written { $0.longestOutage != HuntPlan().longestOutage }
+    Key(
       "actions", ["type": "array", "items": ScenarioSchema.fault(FaultParameters.branch)],
       "Custom faults to inject, in `one_of` syntax: `[{run: {nodes: leader, command: etcdctl defrag}}]`."
     ).otherwise("none")

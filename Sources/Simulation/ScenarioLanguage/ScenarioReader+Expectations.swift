@@ -101,6 +101,10 @@ extension ScenarioReader {
         throw element.mismatch(expected: "a map such as \(sample)")
       }
       if plain == .safety || word == "available" { return plain }
+      if plain == .noLeaks {
+        guard program.processes?.runsCommands != true else { return plain }
+        throw element.error("'no_leaks' applies to servers; expected the program 'server', found '\(program.name)'")
+      }
       guard program.about.client != nil else {
         throw ScenarioError(
           at: element.keyLocation,
@@ -290,7 +294,9 @@ extension Scenario.Expectation {
     case .isolation:
       workload.name == Register.reported.name || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
-    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .eventually, .sometimes: true
+    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .eventually, .noLeaks,
+      .sometimes:
+      true
     }
   }
 

@@ -12,6 +12,8 @@ package struct HuntPlan: Hashable, Sendable {
   package var exemptNodes: [String] = []
   /// The maximum wall-clock error that the hunt may introduce.
   package var clockError = Nanoseconds.milliseconds(200)
+  /// The duration of a long outage of a dependency; zero for no long outages.
+  package var longestOutage = Nanoseconds.seconds(300)
   /// Custom faults defined by the scenario, which a hunt injects alongside its built-in faults.
   package var actions: [PlannedFault.Branch] = []
   package var odds = Odds()

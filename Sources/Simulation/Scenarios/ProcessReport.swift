@@ -137,6 +137,9 @@ package struct ProcessReport: Sendable {
   /// The assertions that the programs must reach, each with the number of times it was satisfied.
   package var properties: [MarkCount] = []
   package var health: [HealthRecord] = []
+  /// The calls between hosts in chronological order, and what they show; empty unless the scenario has services.
+  package var calls: [ServiceCall] = []
+  package var dependencies: [Dependency] = []
   /// Nil unless the run has begun a test suite.
   package var tests: [TestResult]?
   package var exported = ExportedTelemetry()

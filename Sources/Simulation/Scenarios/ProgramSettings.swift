@@ -87,6 +87,8 @@ package protocol ProcessSettings: OverridableSettings {
   /// Warnings about container image settings that the run ignores. Reading this property loads the images.
   var imageNotes: [String] { get }
   var hasHealthChecks: Bool { get }
+  /// Whether programs under test depend on each other: nodes of different roles, or the user's clients and a node.
+  var hasServices: Bool { get }
   /// Whether commands can run on a node alongside its program.
   var runsCommands: Bool { get }
   /// Whether the processes run in real time.

@@ -263,6 +263,8 @@ package struct Scenario: Hashable, Sendable {
     case redundancy(within: Nanoseconds)
     case measure(MeasureBound)
     case eventually(EventualCheck)
+    /// The connections, descriptors and threads of a real program must not grow with each fault.
+    case noLeaks
     /// Each listed rare event occurs in at least one run of a sweep. Not checked for single runs.
     case sometimes([Mark])
 

@@ -1,6 +1,7 @@
 import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineWorkloads
 
 /// A check that is enabled by default for real programs. A scenario can disable it by name.
 package enum DefaultCheck: String, CaseIterable, Sendable {
@@ -24,6 +25,15 @@ extension Scenario {
     baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
     baseline.choices = []
     return baseline.faults.count < faults.count ? baseline : nil
+  }
+
+  /// Whether the output of tests triggers all faults. Such a test knows its faults, so it shows recovery if it passes
+  /// after they have ended. Repeating it without them could only fail.
+  package var areFaultsStartedByTests: Bool {
+    workload?.operations.base is TestRuns && !faults.isEmpty
+      && faults.allSatisfy { fault in
+        fault.trigger.map { !$0.nodes.isEmpty && $0.nodes.allSatisfy { $0.index >= cluster.nodes.count } } ?? false
+      }
   }
 }
 
@@ -96,6 +106,7 @@ package struct SettleReport: Sendable {
   package var damagedNodes: [String] = []
   /// The indices of the nodes that listened on a port at the end of the run.
   package var listeningNodes: [Int] = []
+  package var leaks = LeakReport()
 
   package init() {}
 }

@@ -22,6 +22,7 @@ struct RandomFaults {
     }
     fill(schedule.window)
     crashInFirstStart()
+    addLongOutage()
     if draws.happens(.workloadChanges) { schedule.changeWorkload() }
   }
 
@@ -49,6 +50,19 @@ struct RandomFaults {
     let scale = schedule.timeScale
     let afterEnd = other.ends + draws.time(scale / 200, scale)
     return draws.one(of: [other.begins, other.begins + draws.time(scale / 16, scale), afterEnd, afterEnd])
+  }
+
+  /// Occasionally lets a dependency stay away until its callers may have given up.
+  private func addLongOutage() {
+    let source = schedule.faultSource
+    let outages = source.targets.flatMap { target in
+      point.kinds.flatMap { source.experiments(of: $0.type, on: target, lasting: schedule.timeScale) }
+    }.filter { $0.course == .long }
+    guard !outages.isEmpty, point.plan.longestOutage > .zero, draws.happens(.longOutage) else { return }
+    let start = schedule.drawTime(within: schedule.window)
+    for action in draws.one(of: outages).actions {
+      schedule.trial.add(action, at: start, for: point.plan.longestOutage)
+    }
   }
 
   /// Occasionally adds a crash during a node's first startup, because programs often use separate code to create

@@ -48,7 +48,8 @@ final class ScheduleBuilder {
 
   /// Starts a schedule with a random time scale and a random subset of fault kinds. The target nodes and the size of
   /// clock jumps depend only on the environment, so that they stay the same when a run is mutated.
-  init(_ point: HuntPoint, _ setup: TrialSetup, _ knowledge: Knowledge, _ draws: Draws) {
+  init(_ point: HuntPoint, _ setup: TrialSetup, _ knowledge: Knowledge, dependencies: [Dependency], _ draws: Draws)
+  {
     self.point = point
     self.draws = draws
     trial = HuntTrial(setup: setup)
@@ -56,7 +57,7 @@ final class ScheduleBuilder {
     let own = Draws(seed: setup.environment ?? 0, stream: 1, odds: point.plan.odds)
     let usefulSteps = point.plan.clockError.count * 30 / point.span.count
     maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
-    source = FaultSource(point.space, victims: Self.victims(at: point, own), draws)
+    source = point.faultSource(victims: Self.victims(at: point, own), dependencies: dependencies, draws)
     source.writtenFiles = knownCalls.compactMap { call in
       call.trigger.event == .after([.write]) ? call.trigger.path.map { ($0, call.count) } : nil
     }
@@ -111,11 +112,7 @@ final class ScheduleBuilder {
     _ action: FaultAction, at start: Nanoseconds, for length: Nanoseconds, when armed: ArmedTrigger? = nil
   ) {
     guard start < window.upperBound else { return }
-    let length = action.isInstant ? .zero : max(Nanoseconds(1), min(length, window.upperBound - start))
-    let id = (faults.map(\.id).max() ?? 0) + 1
-    trial.faults.append(
-      ScheduledFault(
-        id: id, action: action, at: armed?.since ?? start, length: length, trigger: armed?.trigger, begins: start))
+    trial.add(action, at: start, for: max(Nanoseconds(1), min(length, window.upperBound - start)), when: armed)
   }
 
   /// Adds a fault of a kind, with parameters that the kind chooses.

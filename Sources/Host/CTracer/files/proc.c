@@ -210,6 +210,15 @@ static void describe_boot(const query *query, buffer *text) {
   print_identifier(text, (uint64_t)query->reader->machine->ip << 32, query->reader->machine->boots);
 }
 
+#define TCP_SETTING(name)                                         \
+  static void describe_##name(const query *query, buffer *text) { \
+    print(text, "%d\n", query->reader->machine->tcp.name);        \
+  }
+TCP_SETTING(keepalive_time)
+TCP_SETTING(keepalive_interval)
+TCP_SETTING(keepalive_probes)
+TCP_SETTING(retries)
+
 // MARK: File table
 
 /// The supported `/proc` files. `*` matches any process or thread directory. An entry with neither `text` nor
@@ -271,7 +280,10 @@ static const struct {
   {"sys/net/ipv4/ip_local_port_range", "32768\t60999\n"},
   {"sys/net/ipv4/ip_forward", "0\n"},
   {"sys/net/ipv4/tcp_fastopen", "1\n"},
-  {"sys/net/ipv4/tcp_keepalive_time", "7200\n"},
+  {"sys/net/ipv4/tcp_keepalive_time", NULL, describe_keepalive_time},
+  {"sys/net/ipv4/tcp_keepalive_intvl", NULL, describe_keepalive_interval},
+  {"sys/net/ipv4/tcp_keepalive_probes", NULL, describe_keepalive_probes},
+  {"sys/net/ipv4/tcp_retries2", NULL, describe_retries},
   {"sys/net/ipv6/bindv6only", "0\n"},
   {"sys/vm/max_map_count", "65530\n"},
   {"sys/vm/overcommit_memory", "1\n"},

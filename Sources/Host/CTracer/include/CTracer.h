@@ -72,7 +72,7 @@ typedef struct {
 typedef struct {
   bool reuses_address, reuses_port, is_ipv6, is_ipv6_only, resets_on_close, keeps_alive;
   bool may_broadcast, loops_multicast, binds_any_address;
-  int keep_idle, keep_interval, keep_count, user_timeout;
+  int keep_idle, keep_interval, keep_count, user_timeout, retries;
 } vt_socket_options;
 
 /// Placeholder IPv4 addresses that represent `::1` and any remote IPv6 address.
@@ -367,6 +367,14 @@ void vt_abandon_runs(void);
 
 /// Resets the kernel state that outlives processes: the uptime, System V objects and secondary IP addresses.
 void vt_reboot(vt_machine *machine);
+
+/// The sysctls below `net.ipv4` that a scenario can set. Times are in seconds.
+typedef struct {
+  int keepalive_time, keepalive_interval, keepalive_probes, retries;
+} vt_tcp_settings;
+
+/// Sets the machine's primary address, and the defaults of new TCP sockets.
+void vt_configure_network(vt_machine *machine, uint32_t ip, vt_tcp_settings tcp);
 
 /// Reports that `step` failed in the tracer or on the host, prints `errno`, and exits with code 70.
 _Noreturn void vt_fail(const char *step);

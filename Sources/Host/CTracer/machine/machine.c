@@ -104,6 +104,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
     .network = settings->network,
     .context = settings->context,
     .ip = settings->ip,
+    .tcp = {.keepalive_time = 7200, .keepalive_interval = 75, .keepalive_probes = 9, .retries = 15},
     .observer = settings->observer,
     .booted = -FIRST_UPTIME,
     .root = -1,
@@ -156,6 +157,13 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
 }
 
 int vt_pid(const vt_machine *machine) { return machine->init; }
+
+void vt_configure_network(vt_machine *machine, uint32_t ip, vt_tcp_settings tcp) {
+  machine->tcp = tcp;
+  if (machine->ip == ip) return;
+  machine->ip = ip;
+  reset_addresses(machine);
+}
 
 void vt_reboot(vt_machine *machine) {
   if (!machine->network) return;

@@ -93,6 +93,7 @@ struct vt_machine {
   vt_network network;
   void *context;
   uint32_t ip;
+  vt_tcp_settings tcp;
   /// The machine's IP addresses, as an array of `interface_address`.
   buffer addresses;
   bool is_container, has_cached_bytecode;

@@ -39,7 +39,6 @@ static const option defaults[] = {
   NUMBER(SOL_SOCKET, SO_SNDBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVLOWAT, 1),
   {SOL_SOCKET, SO_LINGER, sizeof(struct linger), {0}}, {SOL_SOCKET, SO_BINDTODEVICE, 0, {0}},
   {SOL_SOCKET, SO_RCVTIMEO, sizeof(struct timeval), {0}}, {SOL_SOCKET, SO_SNDTIMEO, sizeof(struct timeval), {0}},
-  NUMBER(IPPROTO_TCP, TCP_KEEPIDLE, 7200), NUMBER(IPPROTO_TCP, TCP_KEEPINTVL, 75), NUMBER(IPPROTO_TCP, TCP_KEEPCNT, 9),
   NUMBER(IPPROTO_TCP, TCP_MAXSEG, 1448), {IPPROTO_TCP, TCP_INFO, sizeof(struct tcp_info), {0}},
   {IPPROTO_TCP, TCP_CONGESTION, 16, {.bytes = "cubic"}}, NUMBER(IPPROTO_IP, IP_TTL, 64), NUMBER(IPPROTO_IP, IP_MTU, 1500),
   NUMBER(IPPROTO_IP, IP_MULTICAST_TTL, 1), NUMBER(IPPROTO_IP, IP_MULTICAST_LOOP, 1), {IPPROTO_IP, IP_OPTIONS, 0, {0}},
@@ -66,6 +65,15 @@ int64_t socket_timeout(const virtual_socket *socket, int name) {
   return MAX(from_timeval(value_of(socket, SOL_SOCKET, name)->time), 0);
 }
 
+void set_tcp_defaults(const vt_machine *machine, virtual_socket *socket) {
+  const option keepalive[] = {
+    NUMBER(IPPROTO_TCP, TCP_KEEPIDLE, machine->tcp.keepalive_time),
+    NUMBER(IPPROTO_TCP, TCP_KEEPINTVL, machine->tcp.keepalive_interval),
+    NUMBER(IPPROTO_TCP, TCP_KEEPCNT, machine->tcp.keepalive_probes),
+  };
+  append(&socket->options, keepalive, sizeof keepalive);
+}
+
 void pass_options(vt_machine *machine, const virtual_socket *socket) {
   struct linger linger = value_of(socket, SOL_SOCKET, SO_LINGER)->linger;
   vt_socket_options options = {
@@ -82,6 +90,7 @@ void pass_options(vt_machine *machine, const virtual_socket *socket) {
     .keep_interval = socket_option(socket, IPPROTO_TCP, TCP_KEEPINTVL),
     .keep_count = socket_option(socket, IPPROTO_TCP, TCP_KEEPCNT),
     .user_timeout = socket_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT),
+    .retries = machine->tcp.retries,
   };
   call_network(machine, socket, VT_CONFIGURE, &(vt_socket_call){.options = options});
 }

@@ -157,6 +157,7 @@ HANDLER(socket, int family, int type_and_flags, int protocol) {
     : socket.type == SOCK_RAW && is_inet(&socket)     ? VT_OPEN_RAW
                                                       : VT_OPEN_DATAGRAM;
   socket.number = (int)call_network(machine, NULL, operation, &(vt_socket_call){.port = (uint16_t)protocol});
+  if (socket.type == SOCK_STREAM) set_tcp_defaults(machine, &socket);
   pass_options(machine, &socket);
   return add_socket(self, socket, type_and_flags);
 }

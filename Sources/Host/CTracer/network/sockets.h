@@ -51,6 +51,8 @@ int64_t transfer_on_socket(thread *, const open_file *, const transfer *);
 int socket_option(const virtual_socket *, int level, int name);
 int64_t socket_timeout(const virtual_socket *, int name);
 void pass_options(vt_machine *, const virtual_socket *);
+/// Gives a new TCP socket the options that the machine's sysctls determine.
+void set_tcp_defaults(const vt_machine *, virtual_socket *);
 
 // MARK: Descriptors (readiness.c)
 

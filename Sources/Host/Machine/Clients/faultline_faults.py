@@ -120,6 +120,11 @@ class Faults:
         __tracebackhide__ = True
         return self.start({"power": self._selector(node)})
 
+    def new_address(self, node):
+        """Like `crash`, but the node comes back with another IP address."""
+        __tracebackhide__ = True
+        return self.start({"new_address": self._selector(node)})
+
     def pause(self, node):
         """Freezes the node's processes."""
         __tracebackhide__ = True
@@ -149,6 +154,16 @@ class Faults:
         """Lets the node execute the next request that matches a regular expression, but drops its response."""
         __tracebackhide__ = True
         return self._on("lose_response", node, request=request, port=port, times=times, reset=reset)
+
+    def lose_request(self, node, request=None, port=None, times=None, reset=None):
+        """Drops the next request that matches a regular expression before the node receives it."""
+        __tracebackhide__ = True
+        return self._on("lose_request", node, request=request, port=port, times=times, reset=reset)
+
+    def dns(self, node, lookups="fail", delay=None):
+        """Makes the node's name lookups "fail", "time_out", or be "not_found", "slow" or "stale"."""
+        __tracebackhide__ = True
+        return self._on("dns", node, lookups=lookups, delay=_duration(delay))
 
 
 class _Reporter:

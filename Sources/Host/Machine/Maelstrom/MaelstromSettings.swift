@@ -36,6 +36,7 @@ package struct MaelstromSettings: Hashable, Sendable {
 }
 
 extension MaelstromSettings: ProcessSettings {
+  package var hasServices: Bool { false }
   // The settings section replaces the program name. Nodes are numbered as in Maelstrom, because programs may
   // compute node names.
   package static let about = ProgramDescription(

@@ -54,6 +54,18 @@ extension MachineHost {
     return decisions.compactMap(\.forwarded) + (reset.isEmpty ? [] : transmit())
   }
 
+  /// Gives the host another address while none of its processes is running.
+  func move() throws {
+    precondition(role == nil, "a running program cannot change its address")
+    guard sharedNetwork == nil else {
+      throw ProcessFailure(limit: "sidecars", "cannot get a new address, because it shares its network")
+    }
+    cluster.move(index)
+    network.stack.move(to: cluster.ip(of: index))
+    virtual?.configureNetwork(program.tcp)
+    note("the address is now \(SocketAddress.text(cluster.ip(of: index)))")
+  }
+
   func forgetConnections(by action: FaultAction) {
     middlebox.forget(networks.flatMap(\.stack.connectionHeaders), by: action)
     reportMiddleboxEvents()

@@ -21,12 +21,13 @@ struct Middlebox {
     let rule: MiddleboxRule
     /// Nil until the host has taken a step, because its clock is out of date between steps.
     var since: Instant?
-    var lostResponses = 0
+    /// The number of requests or responses that the rule has dropped.
+    var losses = 0
     var lastUsed: [Flow: Instant] = [:]
     /// The sequence number at which each connection is cut.
     var limits: [Flow: Int64] = [:]
     /// The beginning of each request whose response is to be dropped.
-    var requests: [Flow: [UInt8]] = [:]
+    var requests: [Flow: String] = [:]
   }
 
   /// What happens to a packet.
@@ -42,10 +43,13 @@ struct Middlebox {
 
   private static let maxQuotedBytes = 80
 
+  private let cluster: MachineCluster
   private var rules: [ActiveRule] = []
   /// The connections that no longer work, and whether their packets cause a reset.
   private var broken: [Flow: Bool] = [:]
   private var events: [Event] = []
+
+  init(_ cluster: MachineCluster) { self.cluster = cluster }
 
   var isIdle: Bool { rules.isEmpty && broken.isEmpty }
 
@@ -67,7 +71,7 @@ struct Middlebox {
   /// Forgets open connections, each of which is given as a packet that the host could send.
   mutating func forget(_ connections: [Packet], by action: FaultAction) {
     guard let rule = (action.fault as? any ConnectionFault)?.rule else { return }
-    for flow in connections.map({ Flow($0, isIncoming: false) }) where Self.matches(flow, rule) {
+    for flow in connections.map({ Flow($0, isIncoming: false) }) where matches(flow, rule) {
       forget(flow, rule, by: action)
     }
   }
@@ -79,15 +83,16 @@ struct Middlebox {
       (.connectionsForgotten, action, "the connection from port \(flow.local.port) to \(flow.remote) is forgotten"))
   }
 
-  private static func matches(_ flow: Flow, _ rule: MiddleboxRule) -> Bool {
-    rule.port.map { $0 == flow.local.port || rule.kind == .forget && $0 == flow.remote.port } ?? true
+  private func matches(_ flow: Flow, _ rule: MiddleboxRule) -> Bool {
+    let hasPort = rule.port.map { $0 == flow.local.port || rule.kind == .forget && $0 == flow.remote.port } ?? true
+    return hasPort && (rule.peers.isEmpty || rule.peers.contains { $0.index == cluster.owner(of: flow.remote.ip) })
   }
 
   /// Whether a packet would be dropped, and so gets no reset while the host's process is down.
   func silences(incoming packet: Packet) -> Bool {
     let flow = Flow(packet, isIncoming: true)
     return broken[flow] == false
-      || rules.contains { $0.rule.kind == .block && !$0.rule.resets && Self.matches(flow, $0.rule) }
+      || rules.contains { $0.rule.kind == .block && !$0.rule.resets && matches(flow, $0.rule) }
   }
 
   /// Decides what happens to a packet.
@@ -96,13 +101,14 @@ struct Middlebox {
   mutating func pass(_ packet: Packet, isIncoming: Bool, isAccepted: Bool, at now: Instant) -> Decision {
     guard packet.isTCP else { return Decision(forwarded: packet) }
     let flow = Flow(packet, isIncoming: isIncoming)
-    for index in rules.indices where broken[flow] == nil && Self.matches(flow, rules[index].rule) {
+    for index in rules.indices where broken[flow] == nil && matches(flow, rules[index].rule) {
       let hasData = isAccepted && packet.kind == .data
       let decision: Decision? =
         switch rules[index].rule.kind {
         case .forget: expire(flow, packet, by: index, at: now)
         case .block: block(packet, by: index)
         case .cut: hasData ? cut(flow, packet, isRequest: isIncoming, by: index) : nil
+        case .loseRequest: hasData && isIncoming ? loseRequest(flow, packet, by: index) : nil
         case .loseResponse: hasData ? loseResponse(flow, packet, isRequest: isIncoming, by: index) : nil
         }
       if let decision { return decision }
@@ -139,22 +145,37 @@ struct Middlebox {
     return Decision(forwarded: last.payload.isEmpty ? nil : last, resets: true)
   }
 
+  private mutating func loseRequest(_ flow: Flow, _ packet: Packet, by index: Int) -> Decision? {
+    guard rules[index].losses < rules[index].rule.times, isRequested(packet, by: index) else { return nil }
+    let request = RequestText.printable(packet.payload.prefix(Self.maxQuotedBytes))
+    return lose(flow, .requestsLost, "the request “\(request)” is lost", by: index)
+  }
+
   private mutating func loseResponse(_ flow: Flow, _ packet: Packet, isRequest: Bool, by index: Int) -> Decision? {
-    let rule = rules[index].rule
-    guard rules[index].lostResponses < rule.times else { return nil }
+    guard rules[index].losses < rules[index].rule.times else { return nil }
     guard !isRequest else {
-      let isMatch = rule.request.map { $0.find(in: String(decoding: packet.payload, as: UTF8.self)) != nil } ?? true
-      if isMatch, rules[index].requests[flow] == nil {
-        rules[index].requests[flow] = Array(packet.payload.prefix(Self.maxQuotedBytes))
+      if rules[index].requests[flow] == nil, isRequested(packet, by: index) {
+        rules[index].requests[flow] = RequestText.printable(packet.payload.prefix(Self.maxQuotedBytes))
       }
       return nil
     }
     guard let request = rules[index].requests.removeValue(forKey: flow) else { return nil }
-    rules[index].lostResponses += 1
-    broken[flow] = rule.resets
-    let words = request.split { !(33..<127).contains($0) }.map { String(decoding: $0, as: UTF8.self) }
-    events.append(
-      (.responsesLost, rules[index].action, "the response to “\(words.joined(separator: " "))” is lost"))
-    return Decision(resets: rule.resets)
+    return lose(flow, .responsesLost, "the response to “\(request)” is lost", by: index)
+  }
+
+  /// Whether a packet matches the rule's `request`, either as it is or without its unprintable bytes.
+  private func isRequested(_ packet: Packet, by index: Int) -> Bool {
+    guard let pattern = rules[index].rule.request else { return true }
+    return pattern.matchesQuickly(String(decoding: packet.payload, as: UTF8.self))
+      || pattern.matchesQuickly(RequestText.printable(packet.payload[...]))
+  }
+
+  private mutating func lose(_ flow: Flow, _ effect: FaultRecord.Effect, _ note: String, by index: Int) -> Decision
+  {
+    let resets = rules[index].rule.resets
+    rules[index].losses += 1
+    broken[flow] = resets
+    events.append((effect, rules[index].action, note))
+    return Decision(resets: resets)
   }
 }

@@ -8,13 +8,18 @@ import FaultlineProcesses
 struct MiddleboxRule: Hashable, Sendable {
   enum Kind: String, Sendable {
     case forget, block, cut
+    case loseRequest = "lose_request"
     case loseResponse = "lose_response"
+
+    var resetsByDefault: Bool { self == .loseRequest || self == .loseResponse }
   }
 
   enum Direction: String, CaseIterable, Sendable { case responses, requests }
 
   let kind: Kind
   var port: UInt16?
+  /// The nodes at the other end of the affected connections; empty for all hosts.
+  var peers: [NodeID] = []
   /// Whether the peers get a reset instead of silence.
   var resets = false
   var idle: Nanoseconds?
@@ -25,7 +30,7 @@ struct MiddleboxRule: Hashable, Sendable {
 }
 
 /// A fault that the `Middlebox` of its hosts applies.
-protocol ConnectionFault: HostFault {
+protocol ConnectionFault: DependencyFault {
   var rule: MiddleboxRule { get }
 }
 
@@ -38,15 +43,16 @@ struct ForgetCommand: AdministratorCommand {
 }
 
 extension ServerSettings {
-  static let middleboxFaults: [any Fault.Type] = [
+  static let networkFaults: [any Fault.Type] = [
     MiddleboxFault<Forget>.self, MiddleboxFault<Block>.self, MiddleboxFault<Cut>.self,
-    MiddleboxFault<LoseResponse>.self,
+    MiddleboxFault<LoseRequest>.self, MiddleboxFault<LoseResponse>.self, DNSFault.self, NewAddress.self,
   ]
 
   // Each fault kind needs its own type.
-  private enum Forget: RuleName { static let kind = MiddleboxRule.Kind.forget }
+  fileprivate enum Forget: RuleName { static let kind = MiddleboxRule.Kind.forget }
   private enum Block: RuleName { static let kind = MiddleboxRule.Kind.block }
   private enum Cut: RuleName { static let kind = MiddleboxRule.Kind.cut }
+  private enum LoseRequest: RuleName { static let kind = MiddleboxRule.Kind.loseRequest }
   private enum LoseResponse: RuleName { static let kind = MiddleboxRule.Kind.loseResponse }
 }
 
@@ -57,7 +63,7 @@ private protocol RuleName: Sendable {
 private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
   static var key: String { Name.kind.rawValue }
   static var blank: Self {
-    Self(hosts: .random, rule: MiddleboxRule(kind: Name.kind, resets: Name.kind == .loseResponse))
+    Self(hosts: .random, rule: MiddleboxRule(kind: Name.kind, resets: Name.kind.resetsByDefault))
   }
   var hosts: Selector
   var rule: MiddleboxRule
@@ -65,20 +71,21 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
   static var showsSettings: Bool { true }
   var instantName: String? { Name.kind == .forget && rule.idle == nil ? "`forget` without `idle`" : nil }
 
-  static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    guard context.hosts.program.name != ServerSettings.name else { return }
-    throw field.keyError("this fault requires the program 'server'; remove the fault")
-  }
-
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    let (explanation, keys) = MiddleboxRule.keys(Name.kind)
+    let (explanation, keys) = MiddleboxRule.keys(Name.kind, nodes: context.hosts.nodes)
     return settings(explanation) {
       Key("nodes", \.hosts, .selector(context), "The hosts whose connections are affected.").required
       keys.map { $0.within(\Self.rule) }
     }.map { $0.page("how-to/fault-tests.md#faults-on-connections") }
   }
 
-  func change(_ host: inout HostState) { host.connectionFaults.append(FaultAction(self)) }
+  func mapNamedHosts(_ transform: (NodeID) -> NodeID?) -> Self? {
+    var fault = self
+    fault.rule.peers = rule.peers.compactMap(transform)
+    return fault.rule.peers.isEmpty == rule.peers.isEmpty ? fault : nil
+  }
+
+  func change(_ host: inout HostState) { host.networkFaults.append(FaultAction(self)) }
 
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     guard instantName != nil else { return }
@@ -86,13 +93,80 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
       simulation.dispatch(ForgetCommand(action: fault.action), to: host, by: fault, hasEffect: false)
     }
   }
+
+  static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
+    guard let dependency = target.dependency else { return [] }
+    func fault(_ change: (inout MiddleboxRule) -> Void = { _ in }) -> FaultAction {
+      FaultAction(Self(on: target, change))
+    }
+    switch Name.kind {
+    case .forget:
+      guard target.testsRecovery else { return [] }
+      return [
+        Experiment("forgotten connections", .common, fault()),
+        Experiment("idle timeout", .variation, fault { $0.idle = .milliseconds(max(1, length.count / 8_000_000)) }),
+        Experiment("repeatedly forgotten connections", .variation, fault(), course: .repeated),
+        Experiment("repeated resets", .variation, fault { $0.resets = true }, course: .repeated),
+      ]
+    case .block:
+      return target.testsRecovery ? [Experiment("closed port", .uncommon, fault { $0.resets = true })] : []
+    case .cut:
+      return [Experiment("truncated responses", .uncommon, fault { $0.bytes = MiddleboxRule.truncatedSize })]
+    case .loseRequest, .loseResponse:
+      return dependency.calls.map { call in
+        let name =
+          (Name.kind == .loseRequest ? "lost request" : "lost response") + (call.isEmpty ? "" : ": \(call)")
+        let action = fault { rule in
+          rule.request = call.isEmpty ? nil : TextPattern(known: call.replacing(" ", with: ".*"))
+          rule.times = Name.kind == .loseRequest ? MiddleboxRule.maxTimes : MiddleboxRule.huntedResponses
+        }
+        return Experiment(name, .singleCall, action)
+      }
+    }
+  }
+
+  var detectionTime: Nanoseconds { Name.kind == .forget && !rule.resets ? MiddleboxRule.detectionTime : .zero }
+
+  var simplified: [Self] {
+    var once = self
+    once.rule.times = 1
+    return once == self ? [] : [once]
+  }
+}
+
+extension MiddleboxFault {
+  /// Creates the fault for the connections of one dependency.
+  init(on target: ExperimentTarget, _ change: (inout MiddleboxRule) -> Void) {
+    self = .blank
+    hosts = target.nodeSelector
+    rule.port = target.dependency?.port
+    rule.peers = target.dependency?.caller == nil ? [] : target.callers
+    change(&rule)
+  }
+}
+
+extension FaultAction {
+  /// Returns a fault that resets the open connections of a dependency.
+  static func resetConnections(of target: ExperimentTarget) -> FaultAction {
+    FaultAction(MiddleboxFault<ServerSettings.Forget>(on: target) { $0.resets = true })
+  }
 }
 
 extension MiddleboxRule {
-  fileprivate static func keys(_ kind: Kind) -> (explanation: String, keys: [Key<Self>]) {
+  fileprivate static let maxTimes = 1_000_000
+  /// The number of responses that a hunt drops, because the first may be one that does not matter, such as an empty poll.
+  fileprivate static let huntedResponses = 3
+  /// A number of bytes that ends within the first response of any protocol.
+  fileprivate static let truncatedSize: UInt64 = 3
+  /// A program can notice a silent connection only by a timeout or a keepalive, which commonly take up to this long.
+  fileprivate static let detectionTime = Nanoseconds.seconds(120)
+
+  fileprivate static func keys(_ kind: Kind, nodes: [String]) -> (explanation: String, keys: [Key<Self>]) {
+    let peers = Key<Self>("from", \.peers, .nodes(nodes), "The nodes at the other end of the connections.")
+      .written { !$0.peers.isEmpty }.otherwise("all hosts")
     let port = Key<Self>("port", \.port, .integer(1...65_535), "The affected TCP port.")
     let reset = Key<Self>("reset", \.resets, .flag, "Whether the connection is reset instead of going silent.")
-      .written { $0.resets != (kind == .loseResponse) }
+      .written { $0.resets != kind.resetsByDefault }
     switch kind {
     case .forget:
       let idle = Key<Self>(
@@ -100,26 +174,30 @@ extension MiddleboxRule {
         "While the fault lasts, forgets each connection that is unused this long.")
       return (
         "Makes open TCP connections go silent for good, as a NAT or a load balancer does. New connections work.",
-        [port.otherwise("all"), idle.otherwise("all open connections, at once"), reset]
+        [port.otherwise("all"), peers, idle.otherwise("all open connections, at once"), reset]
       )
-    case .block: return ("Drops the packets of one TCP port.", [port.required, reset])
+    case .block: return ("Drops the packets of one TCP port.", [port.required, peers, reset])
     case .cut:
       return (
         "Resets each TCP connection that the hosts have accepted, after a number of bytes.",
         [
-          port.otherwise("all"),
+          port.otherwise("all"), peers,
           Key("after", \.bytes, .integer(0...1 << 40), "The number of bytes that still arrive.").required,
           Key("of", \.direction, .word, "Whether the bytes of `responses` or of `requests` are counted.")
             .written { $0.direction != .responses },
         ]
       )
-    case .loseResponse:
+    case .loseRequest, .loseResponse:
+      let explanation =
+        kind == .loseRequest
+        ? "Drops a request before the server receives it."
+        : "Lets a server receive and execute a request, but drops its response."
       return (
-        "Lets a server receive and execute a request, but drops its response.",
+        explanation,
         [
-          port.otherwise("all"),
+          port.otherwise("all"), peers,
           Key("request", \.request, .pattern, "A regular expression that the request must match.").otherwise("any"),
-          Key("times", \.times, .integer(1...1_000_000), "The number of responses to drop.").written {
+          Key("times", \.times, .integer(1...maxTimes), "The number of calls to fail.").written {
             $0.times != 1
           },
           reset,

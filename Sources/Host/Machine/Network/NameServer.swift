@@ -1,29 +1,39 @@
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSockets
 
-/// A DNS server for host names (RFC 1035, section 4.1), at the address of Docker's embedded DNS server. Programs
-/// such as nginx and dig need it, because they do not read `/etc/hosts`.
+/// A DNS server for host names, at the address of Docker's embedded DNS server. Programs such as nginx and dig need
+/// it, because they do not read `/etc/hosts`.
 final class NameServer: HostTask {
-  private static let headerSize = 12
+  /// Docker's time to live. Where addresses may change, that of CoreDNS applies, so that a cache is not a bug.
+  private static let fixedTimeToLive: UInt32 = 600
+  private static let changingTimeToLive: UInt32 = 5
 
   private var socket: Int?
-  var deadline: Instant { socket == nil ? .zero : .never }
+  private var delayed: [(response: [UInt8], to: SocketAddress, due: Instant)] = []
+  var deadline: Instant { socket == nil ? .zero : delayed.map(\.due).min() ?? .never }
 
   func advance(on host: MachineHost) throws -> Bool {
     let socket = try socket ?? listen(on: &host.network.stack)
     self.socket = socket
-    while let query = host.network.stack.nextDatagram(of: socket) {
+    while let datagram = host.network.stack.nextDatagram(of: socket) {
       _ = try? host.network.stack.receive(socket, into: UnsafeMutableRawBufferPointer(start: nil, count: 0))
-      Self.response(to: query.payload, host.image?.hosts ?? [])?.withUnsafeBytes {
-        _ = try? host.network.stack.send(socket, $0, to: query.source)
+      guard let query = DNSQuery(datagram.payload), let (response, delay) = respond(to: query, on: host) else {
+        continue
       }
+      delayed.append((response, datagram.source, host.clock + delay))
     }
+    for (response, receiver, due) in delayed where due <= host.clock {
+      response.withUnsafeBytes { _ = try? host.network.stack.send(socket, $0, to: receiver) }
+    }
+    delayed.removeAll { $0.due <= host.clock }
     return true
   }
 
   func end(on host: MachineHost) {
     if let socket = exchange(&socket, with: nil) { host.network.stack.close(socket) }
+    delayed = []
   }
 
   private func listen(on stack: inout NetworkStack) throws -> Int {
@@ -35,32 +45,53 @@ final class NameServer: HostTask {
     return socket
   }
 
-  /// Builds the response to a DNS query, or returns nil if the query is malformed.
-  private static func response(to query: [UInt8], _ hosts: [(name: String, ip: UInt32)]) -> [UInt8]? {
-    var labels = [String]()
-    var rest = query.dropFirst(headerSize)
-    while let length = rest.popFirst().map(Int.init), length > 0 {
-      labels.append(String(decoding: rest.prefix(length), as: UTF8.self))
-      rest = rest.dropFirst(length)
+  /// Returns the response and its delay, or nil if a fault drops the query.
+  private func respond(to query: DNSQuery, on host: MachineHost) -> (response: [UInt8], delay: Nanoseconds)? {
+    let cluster = host.cluster
+    let timeToLive = host.image?.listsHosts == false ? Self.changingTimeToLive : Self.fixedTimeToLive
+    if let address = query.reversedAddress {
+      let name = cluster.host(at: address).map { cluster.names[$0] }
+      return (query.response(name: name, timeToLive: timeToLive), .zero)
     }
-    // The type and the class follow the name.
-    guard rest.count >= 4 else { return nil }
-    let name = labels.joined(separator: ".").lowercased()
-    let known = hosts.filter { $0.name.lowercased() == name }
-    let asksForIPv4 = rest.starts(with: [0, 1])
-    let addresses = asksForIPv4 ? known.prefix(24).map(\.ip) : []
-    let isResponse: UInt8 = 0x80
-    let hasRecursion: UInt8 = 0x80
-    let noSuchName: UInt8 = 3
-    var response = Array(query[..<2])
-    response += [isResponse | query[2] & 1, hasRecursion | (known.isEmpty ? noSuchName : 0)]
-    response += [0, 1, 0, UInt8(addresses.count), 0, 0, 0, 0]
-    response += query[headerSize..<rest.startIndex + 4]
-    for ip in addresses {
-      // A pointer to the question name, type A, class IN, a TTL of 600 s, and the data length.
-      response += [0xC0, 12, 0, 1, 0, 1, 0, 0, 2, 88, 0, 4]
-      response += withUnsafeBytes(of: ip.bigEndian, Array.init)
+    let owners = host.hosts(named: query.name)
+    host.lookups.resolvedHosts.formUnion(owners)
+    func response(_ addresses: [UInt32]) -> [UInt8] {
+      query.response(addresses: owners.map { addresses[$0] }, timeToLive: timeToLive)
     }
-    return response
+    // A real host finds its own name in `/etc/hosts`, which no fault affects.
+    guard owners != [host.index], let (fault, earlierAddresses) = host.lookups.faults.last else {
+      return (response(cluster.addresses), .zero)
+    }
+    if fault.lookups != .stale || response(earlierAddresses) != response(cluster.addresses) {
+      host.observer.notifications.append(.effect(.lookupsAffected, of: FaultAction(fault)))
+    }
+    switch fault.lookups {
+    case .fail: return (query.response(.serverFailure), .zero)
+    case .notFound: return (query.response(.noSuchName), .zero)
+    case .timeOut: return nil
+    case .slow: return (response(cluster.addresses), fault.delay)
+    case .stale: return (response(earlierAddresses), .zero)
+    }
+  }
+}
+
+/// What a host's name server keeps across the host's crashes.
+struct NameLookups {
+  /// The active faults, each with the addresses that the hosts had when it began.
+  private(set) var faults: [(fault: DNSFault, addresses: [UInt32])] = []
+  /// The hosts whose names have been looked up.
+  var resolvedHosts: Set<Int> = []
+
+  mutating func update(to actions: [FaultAction], addresses: [UInt32]) {
+    faults = actions.compactMap { $0.fault as? DNSFault }.map { fault in
+      faults.first { $0.fault == fault } ?? (fault, addresses)
+    }
+  }
+}
+
+extension MachineHost {
+  /// Returns the indices of the hosts that have a lowercase name or alias.
+  func hosts(named name: String) -> [Int] {
+    (image?.hosts ?? []).filter { $0.name.lowercased() == name }.compactMap { cluster.owner(of: $0.ip) }
   }
 }

@@ -53,12 +53,21 @@ final class RunPhases {
   /// Descriptions of what processes were blocked on while the last workload operations were in flight.
   private var clientWaits: [String] = []
   private var stuckNodes: [Int] = []
+  /// Nil unless the scenario has services or expects `no_leaks`.
+  private var leakCheck: LeakCheck?
   private lazy var baseline = BaselineBehavior.of(scenario)
 
   init(_ scenario: Scenario, hosts: [MachineHost], verifier: (any ServiceVerifier)?) {
     self.scenario = scenario
     self.hosts = hosts
     self.verifier = verifier
+    let hasServices = scenario.cluster.program.processes?.hasServices == true
+    leakCheck = hasServices || scenario.expectations.contains(.noLeaks) ? LeakCheck(hosts) : nil
+  }
+
+  /// Called after each event, with the number of faults that have begun.
+  func observeFaults(_ count: @autoclosure () -> Int, at now: Instant) {
+    leakCheck?.observe(faultCount: count(), at: now)
   }
 
   private var ledger: ServiceLedger { hosts[0].ledger }
@@ -113,6 +122,7 @@ final class RunPhases {
       backOffRestarts(&simulation, context.schedule)
       guard verifier?.verify(&simulation, context) ?? true else { return nil }
       guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
+      guard areLeaksDecided(at: simulation.now, context) else { return nil }
       completeReport(context)
       for node in hosts.indices where lifecycle.isExcused(node) { simulation.markAbsent(node) }
       return .complete
@@ -249,6 +259,14 @@ final class RunPhases {
     ledger.report.failures.insert(contentsOf: failures.map(\.failure), at: 0)
     stuckNodes += failures.filter { $0.failure.check != .noCrashLoop }.map(\.node)
     return true
+  }
+
+  /// Returns false while resources that have grown may still be released, for example by an idle timeout.
+  private func areLeaksDecided(at now: Instant, _ context: SettleContext) -> Bool {
+    guard let report = leakCheck?.report else { return true }
+    ledger.report.leaks = report
+    return report.leaks.isEmpty || !scenario.expectations.contains(.noLeaks) || !ledger.report.failures.isEmpty
+      || context.schedule.isOver(at: now)
   }
 
   private func completeReport(_ context: SettleContext) {

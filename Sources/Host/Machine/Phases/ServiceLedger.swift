@@ -80,6 +80,8 @@ final class ServiceLedger {
   private var sharedKinds: Set<Subject> = []
   private(set) var open: [RequestID: Attempt] = [:]
   private(set) var successes = 0
+  /// The time at which the last successful operation ended.
+  private(set) var lastSuccessAt: Instant?
   private(set) var completions = 0
   /// An operation number greater than that of any operation generated so far.
   private(set) var nextNumber: UInt64 = 0
@@ -138,7 +140,7 @@ final class ServiceLedger {
     if request.rawValue < RequestID.firstFinal { nextNumber = max(nextNumber, request.rawValue + 1) }
   }
 
-  func end(_ request: RequestID, with outcome: Outcome) {
+  func end(_ request: RequestID, with outcome: Outcome, at now: Instant) {
     guard var attempt = open.removeValue(forKey: request) else { return }
     last = (request, outcome)
     completions += 1
@@ -150,7 +152,10 @@ final class ServiceLedger {
     }
     guard !Self.isNoOp(operation, outcome) else { return }
     let hasSucceeded = isSuccess(outcome, of: operation)
-    if hasSucceeded { successes += 1 }
+    if hasSucceeded {
+      successes += 1
+      lastSuccessAt = now
+    }
     attempt.outcome = outcome
     attempt.successesBefore = successes
     var affected = [Subject.cluster]

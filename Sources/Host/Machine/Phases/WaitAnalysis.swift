@@ -13,7 +13,7 @@ struct WaitAnalysis {
   /// Returns the remote addresses of the host's outgoing connections that no longer exist on the peer.
   func halfOpenConnections(of host: MachineHost) -> [SocketAddress] {
     host.network.stack.rows.compactMap { row in
-      guard row.state == .established, let remote = row.remote, let peer = host.cluster.host(at: remote.ip),
+      guard row.state == .established, let remote = row.remote, let peer = host.cluster.owner(of: remote.ip),
         host.network.stack.listener(on: row.local.port) == nil,
         host.network.stack.connections.contains(where: { $0.local.port == row.local.port && $0.remote == remote })
       else { return nil }

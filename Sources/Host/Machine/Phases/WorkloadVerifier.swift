@@ -129,7 +129,9 @@ final class WorkloadVerifier: ServiceVerifier {
         if !schedule.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
           stage = .waitingToRead(until: schedule.nextAttempt(after: now))
         } else {
-          let probes = hasProbedWrites ? [] : remainingProbes(since: context.healedAt)
+          let hasOutlastedFaults =
+            scenario.areFaultsStartedByTests && ledger.lastSuccessAt ?? .zero > context.healedAt
+          let probes = hasProbedWrites || hasOutlastedFaults ? [] : remainingProbes(since: context.healedAt)
           queue.append(probes)
           stage = probes.isEmpty ? .done : .probingWrites
         }

@@ -132,6 +132,7 @@ final class ClusterLifecycle {
     advanceStartup(job)
   }
 
+  var allHosts: [MachineHost] { hosts.indices.map(host) }
   private func host(_ index: Int) -> MachineHost { hosts[index].takeUnretainedValue() }
 
   /// Whether a program is running on any host that mounts the volume.

@@ -45,7 +45,7 @@ struct OperatorStep: Hashable, Sendable {
 
   var stop: ServerStop { ServerStop(signal: stopSignal?.number ?? ServerStop.ownSignal, within: time) }
 
-  fileprivate var actionKind: ActionStep.Kind {
+  var actionKind: ActionStep.Kind {
     switch kind {
     case .run, .signal, .files, .http, .wipe:
       .order(self, endsServer: kind == .signal && signal.requestsTermination)
@@ -105,7 +105,7 @@ extension OperatorStep {
     }
   }
 
-  fileprivate static func stopKeys() -> [Key<Self>] {
+  static func stopKeys() -> [Key<Self>] {
     [
       Key("signal", \.stopSignal, .word, "The signal used to stop the server, without the `SIG` prefix.")
         .otherwise("the server's `stop_signal`"),
@@ -115,7 +115,7 @@ extension OperatorStep {
     ]
   }
 
-  fileprivate static func variantKey(_ context: FaultContext) -> Key<Self> {
+  static func variantKey(_ context: FaultContext) -> Key<Self> {
     Key(
       "variant", \.variant, .variant(context), "The variant in `cluster.variants` that the node switches to."
     )
@@ -123,7 +123,7 @@ extension OperatorStep {
   }
 
   /// Returns the scenario keys that configure an action of the given kind.
-  fileprivate static func section(_ kind: Kind, _ scope: Scope) -> Section<Self> {
+  static func section(_ kind: Kind, _ scope: Scope) -> Section<Self> {
     let placeholders = scope.placeholders
     let (explanation, keys): (String, [Key<Self>]) =
       switch kind {
@@ -167,7 +167,7 @@ extension OperatorStep {
 
   /// Returns the scenario file format for one step of an action. A step is written as a map, which can be shortened
   /// to a node selector if the step has no other required key.
-  fileprivate static func format(_ kind: Kind, _ scope: Scope) -> Format<Self> {
+  static func format(_ kind: Kind, _ scope: Scope) -> Format<Self> {
     guard kind != .http else {
       let request = scope.placeholders.request
       return Format(
@@ -229,117 +229,10 @@ extension OperatorStep {
 }
 
 extension Format<Selector> {
-  fileprivate func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
+  func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
     checked { selector, field throws(ScenarioError) in
       guard !allowsClients, context.hosts.hasClients(selector) else { return }
       throw field.mismatch(expected: "nodes, because clients do not run a server")
     }
-  }
-}
-
-// MARK: - Faults
-
-/// An operator action that applies only to the `server` program.
-protocol ServerAction: Action {}
-
-extension ServerAction {
-  static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    guard context.hosts.program.name != ServerSettings.name else { return }
-    throw field.keyError("this action requires the program 'server'; remove the action")
-  }
-}
-
-extension ServerSettings {
-  static let actions: [any Fault.Type] = [
-    SingleStep<Run>.self, SingleStep<Signal>.self, SingleStep<Stop>.self, SingleStep<Start>.self,
-    SingleStep<Retire>.self, SingleStep<Files>.self, Upgrade.self, Steps.self,
-  ]
-
-  // Each fault kind needs its own type.
-  private enum Run: StepName { static let kind = OperatorStep.Kind.run }
-  private enum Signal: StepName { static let kind = OperatorStep.Kind.signal }
-  private enum Stop: StepName { static let kind = OperatorStep.Kind.stop }
-  private enum Start: StepName { static let kind = OperatorStep.Kind.start }
-  private enum Retire: StepName { static let kind = OperatorStep.Kind.retire }
-  private enum Files: StepName { static let kind = OperatorStep.Kind.files }
-}
-
-private protocol StepName: Sendable {
-  static var kind: OperatorStep.Kind { get }
-}
-
-/// An action that performs one step on all selected hosts simultaneously.
-private struct SingleStep<Name: StepName>: ServerAction {
-  static var key: String { Name.kind.rawValue }
-  static var blank: Self { Self(step: OperatorStep(kind: Name.kind, hosts: .random)) }
-  var step: OperatorStep
-
-  var hosts: Selector {
-    get { step.hosts ?? .random }
-    set { step.hosts = newValue }
-  }
-  var steps: [ActionStep] { [ActionStep(step.actionKind, on: nil)] }
-  var isRolling: Bool { false }
-  var lasts: Bool { Name.kind == .stop }
-
-  static func keys(_ context: FaultContext) -> [Key<Self>] {
-    let section = OperatorStep.section(Name.kind, .fault(context, isAlone: true))
-    let format = OperatorStep.format(Name.kind, .fault(context, isAlone: true))
-    return [Key(key, \.step, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
-  }
-
-  func name(_ hosts: Hosts) -> String {
-    let preposition = [.run: " on", .signal: " to", .files: " on"][step.kind] ?? ""
-    return "\(step.summary)\(preposition) \(hosts.name(self.hosts))"
-  }
-}
-
-private struct Upgrade: ServerAction {
-  static let key = "upgrade"
-  static let blank = Upgrade(hosts: .all)
-  var hosts: Selector
-  var stop = OperatorStep(kind: .stop)
-  var start = OperatorStep(kind: .start)
-
-  var steps: [ActionStep] { [stop, start].map { ActionStep($0.actionKind, on: nil) } }
-  var isRolling: Bool { true }
-  var lasts: Bool { false }
-
-  static func keys(_ context: FaultContext) -> [Key<Self>] {
-    settings("Restarts servers one at a time, waiting for each to become ready.") {
-      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
-      OperatorStep.variantKey(context).within(\Self.start)
-      OperatorStep.stopKeys().map { $0.within(\Self.stop) }
-    }.map { $0.page("how-to/clusters.md#actions") }
-  }
-
-  func name(_ hosts: Hosts) -> String {
-    "upgrade of \(hosts.name(self.hosts))" + (start.variant.map { " to \(hosts.variants[$0])" } ?? "")
-  }
-}
-
-private struct Steps: ServerAction {
-  static let key = "steps"
-  static let blank = Steps(hosts: .random)
-  var hosts: Selector
-  var list: [OperatorStep] = []
-
-  var steps: [ActionStep] { list.map { ActionStep($0.actionKind, on: $0.hosts) } }
-  var isRolling: Bool { true }
-  var lasts: Bool { false }
-
-  static func keys(_ context: FaultContext) -> [Key<Self>] {
-    settings("Runs a sequence of actions on one node at a time. Each action waits for the previous one.") {
-      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
-      Key(
-        "do", \.list, OperatorStep.list(.fault(context, isAlone: false)),
-        "The steps to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
-          + "A step without `nodes` applies to the current node."
-      ).required
-    }.map { $0.page("how-to/clusters.md#actions") }
-  }
-
-  func name(_ hosts: Hosts) -> String {
-    "\(list.map(\.kind.rawValue).joined(separator: ", ")) for \(hosts.name(self.hosts))"
   }
 }

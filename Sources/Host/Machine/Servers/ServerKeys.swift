@@ -50,6 +50,11 @@ extension ServerSettings {
         "notes", \.notes, .list("sentences"), "Warnings to print before a run, for example about Compose file keys."
       )
       .written { !$0.notes.isEmpty }.otherwise("none")
+      Key(
+        "dns", \.usesNameServer, .flag,
+        "Whether `/etc/hosts` omits the nodes, so that every lookup reaches the name server. This is always so with "
+          + "the faults `dns` and `new_address`, in test suites, and in hunts of services."
+      ).written { $0.usesNameServer }
       Key("limits", \.limits, MachineLimits.keys.format, MachineLimits.keys.explanation)
         .written { $0.limits != MachineLimits() }.listing(MachineLimits.keys)
       Program.clientKey(nodes).within(\.program)
@@ -166,6 +171,8 @@ extension ServerSettings.Program {
         "Additional environment variables for servers and clients."
       )
       .otherwise("none")
+      Key("sysctls", \.tcp, TCPSettings.keys.format, TCPSettings.keys.explanation)
+        .written { $0.tcp != TCPSettings() }.listing(TCPSettings.keys)
       Key(
         "threads", \.shufflesThreads, .word(["in_order": false, "random": true]),
         "The thread scheduling policy: `in_order` runs the thread that has waited longest, "
@@ -201,6 +208,23 @@ extension MachineLimits {
     Key(
       "threads", \.threads, .integer(1...1_000_000), "The maximum number of threads per machine."
     )
+  }
+}
+
+extension TCPSettings {
+  static let keys = Section("The kernel's defaults for TCP connections, as in tcp(7).", Self()) {
+    Key(
+      "net.ipv4.tcp_keepalive_time", \.keepaliveTime, .integer(1...32_767),
+      "The idle time before the first keepalive probe, in seconds.")
+    Key(
+      "net.ipv4.tcp_keepalive_intvl", \.keepaliveInterval, .integer(1...32_767),
+      "The time between keepalive probes, in seconds.")
+    Key(
+      "net.ipv4.tcp_keepalive_probes", \.keepaliveProbes, .integer(1...127),
+      "The number of unanswered probes after which a connection times out.")
+    Key(
+      "net.ipv4.tcp_retries2", \.retries, .integer(1...255),
+      "The number of retransmissions after which a connection times out.")
   }
 }
 

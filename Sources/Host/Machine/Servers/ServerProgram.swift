@@ -49,6 +49,7 @@ extension ServerSettings {
     var after: [String] = []
     var initialization: ServerCommand?
     var shufflesThreads = false
+    var tcp = TCPSettings()
     var onExit = Exit.violation
     var container = ContainerSettings()
     var declaredHealth: Health?

@@ -36,6 +36,8 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   var template: String?
   package internal(set) var notes: [String] = []
   var limits = MachineLimits()
+  /// Whether names resolve only through the name server, even if no fault requires that.
+  var usesNameServer = false
   /// Per-node overrides, keyed by node index.
   var overrides: [Int: Program] = [:]
   package internal(set) var variantNames: [String] = []
@@ -78,7 +80,7 @@ extension ServerSettings: ProcessSettings {
       .init("leader", tag: "leader"), .init("follower", tag: "follower"),
       .init("followers", tag: "follower", selectsAll: true),
     ],
-    faults: actions + middleboxFaults,
+    faults: actions + networkFaults,
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       choosesOperations: true), measures: [.automaticRestarts])
@@ -250,7 +252,7 @@ extension ServerSettings: ProcessSettings {
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<
     MachineProgram
   > {
-    var cluster = MachineCluster(
+    let cluster = MachineCluster(
       names: scenario.processNames, nodes: nodes.count, fixed: overrides.compactMapValues(\.address))
     cluster.networkOwners = networkOwners
     let addresses = cluster.names.enumerated().flatMap { index, name in
@@ -261,10 +263,12 @@ extension ServerSettings: ProcessSettings {
     let configuration = HostConfiguration(
       scenario, cluster, telemetry, connectsHosts: true, limits: limits, secrets: secrets)
     let lifecycle = ClusterLifecycle(self, template: template)
+    let listsHosts = !needsNameServer(in: scenario)
     let hosts = cluster.names.enumerated().map { index, name in
       let kind = MachineHost.Kind.isolated { program in
         var image = try machine(for: program, named: name, hosts: addresses)
         image.runsTemplates = template != nil
+        image.listsHosts = listsHosts
         return image
       }
       return MachineHost(index, kind, configuration, lifecycle)
@@ -309,6 +313,12 @@ extension ServerSettings: ProcessSettings {
     return plan
   }
 
+  /// Whether `/etc/hosts` would keep a fault from having an effect. A test may request any fault.
+  private func needsNameServer(in scenario: Scenario) -> Bool {
+    usesNameServer || scenario.workload?.isSuite == true
+      || scenario.faults.flatMap(\.actions).contains { $0.fault is DNSFault || $0.fault is NewAddress }
+  }
+
   /// If several nodes publish a port, such as the replicas of a service, it leads to the first one.
   private func publishedPorts(in cluster: MachineCluster) -> [UInt16: SocketAddress] {
     let ports = nodes.indices.flatMap { node in
@@ -351,6 +361,7 @@ extension ServerSettings: ProcessSettings {
 
   package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
     var checker = MachineChecker()
+    if hasServices { checker.services = (self, CallLog()) }
     if membership != nil { checker.groupRecorder = GroupRecorder(scenario, healing: healing?.healer) }
     return checker
   }

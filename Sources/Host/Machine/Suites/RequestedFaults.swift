@@ -49,7 +49,8 @@ final class RequestedFaults {
     if case .function? = fault.trigger?.event { return "only the faults of a scenario can wait for a function" }
     let action = fault.actions[0]
     // Such a fault could keep the tests from ending it, or stop the clock of their timeout.
-    let changesHost = action.fault is any HostFault && !(action.fault is any ConnectionFault)
+    let changesHost =
+      action.fault is any HostFault && !(action.fault is any ConnectionFault || action.fault is DNSFault)
     guard changesHost, action.selectors.contains(where: scenario.hosts.hasClients) else { return nil }
     return "'\(action.kind)' cannot target the host of the tests; expected a node"
   }

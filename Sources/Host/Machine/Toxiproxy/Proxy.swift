@@ -145,7 +145,7 @@ extension MachineHost {
       case "localhost": SocketAddress.loopback
       case "[::1]": SocketAddress.ipv6Loopback
       case _ where bytes.count == 4 && !bytes.contains(nil): bytes.reduce(0) { $0 << 8 | UInt32($1 ?? 0) }
-      default: image?.hosts.first { $0.name.lowercased() == name }?.ip
+      default: hosts(named: name).first.map(cluster.ip)
       }
     guard let ip, let port = digits.isEmpty ? 0 : UInt16(digits) else { return nil }
     return SocketAddress(ip: ip, port: port)

@@ -3,6 +3,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStatistics
 import FaultlineTelemetry
+import FaultlineText
 
 /// A report of the incidents that alerting rules detected and missed across many runs, with 95% confidence
 /// intervals.

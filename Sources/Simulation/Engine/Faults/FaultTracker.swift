@@ -26,8 +26,8 @@ package struct HostState: Hashable, Sendable {
   /// The signal and grace period with which to stop a real server; nil if the server should keep running.
   package var stop: ServerStop?
   package var isAbsent = false
-  /// The faults that act on the TCP connections of a real program.
-  package var connectionFaults: [FaultAction] = []
+  /// The faults that act on the connections, name lookups or address of a real program.
+  package var networkFaults: [FaultAction] = []
 
   package init() {}
 }

@@ -265,7 +265,7 @@ extension Simulation {
   // MARK: Crashes
 
   /// Crashes the host's process if it is up, and attributes the crash and any data loss to `fault`.
-  mutating func crash(_ host: NodeID, by fault: ActiveFault, losesPower: Bool = false) {
+  package mutating func crash(_ host: NodeID, by fault: ActiveFault, losesPower: Bool = false) {
     let index = host.index
     guard processes[index].state != .down else { return }
     let crashOutcome = crash(index, losesPower ? "lost power" : "crashed", keepsSectors: !losesPower)

@@ -23,7 +23,7 @@ struct SuiteTests {
   func faults() throws {
     let tests = try String(contentsOfFile: "\(Self.suites)/test_faults.py", encoding: .utf8)
     let result = try run(Self.pytest, options: ["--twice"], files: ["test_faults.py": tests])
-    #expect(result.status == 0 && result.text.contains("21 passed"), "\(result.text)")
+    #expect(result.status == 0 && result.text.contains("26 passed"), "\(result.text)")
   }
 
   @Test("The example passes, and finds the duplicate of an API that retries blindly")
@@ -69,6 +69,22 @@ struct SuiteTests {
   func noEvidence(tests: String, status: Int32, message: String) throws {
     let result = try run(Self.pytest, files: ["test_a.py": tests])
     #expect(result.status == status && result.text.contains(message), "\(result.text)")
+  }
+
+  @Test("The test command can be `faults` itself")
+  func faultsCommand() throws {
+    let result = try run(["faults", "during", "{crash: echo}", "true"])
+    #expect(result.status == 0, "\(result.text)")
+  }
+
+  @Test("A test that triggers its own fault is not repeated without it")
+  func triggeredByTest() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: sleep 100, client: {test: {command: 'test ! -e ran && touch ran && echo now && sleep 2'}}}",
+      "workload: {type: test, clients: 1, think: 1s, only: [0]}",
+      "faults: [{when: {line: now, nodes: c1}, for: 1s, crash: n1}]")
+    let result = try workspace.run()
+    #expect(result.status == 0, "\(result.text)")
   }
 
   @Test("A shell test starts faults with a command, and one that is killed leaves none behind")

@@ -13,6 +13,10 @@ package struct FaultSpace: Sendable {
   package var targetsMinority = false
   /// Whether some nodes must not be targeted.
   package var hasExemptNodes = false
+  /// Whether programs under test depend on each other, so that the faults of services are of interest.
+  package var hasServices = false
+  /// Whether an expectation needs to know when a majority is up and connected, which only some kinds can tell.
+  package var tracksMajority = false
   /// The maximum clock drift, in parts per million.
   package var drift: Int64 = 0
 
@@ -35,6 +39,10 @@ package struct FaultSource {
   package var clockStep = Nanoseconds.zero
   /// The glob of each file that the program has written, with the number of writes in one run.
   package var writtenFiles: [(path: String, count: Int)] = []
+  /// The dependencies that the baseline run has shown, and the nodes on which nothing depends.
+  package var targets: [ExperimentTarget] = []
+  /// The keys of the fault kinds that the run may use.
+  package var allowedKinds: [String] = []
 
   package init(_ space: FaultSpace, victims: [NodeID], _ draws: Draws) {
     precondition(!victims.isEmpty, "a hunt needs a node to target")

@@ -10,6 +10,10 @@ package protocol HuntedFault: Fault {
   static func traits(in space: FaultSpace) -> HuntTraits?
   /// Returns random faults that start together and mainly affect `target`. The result is usually one fault.
   static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource) -> [FaultAction]
+  /// Returns the ways in which a hunt tries this kind on one dependency or node, before it combines faults.
+  static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment]
+  /// The time that a correct program may need to notice the fault, after the fault has ended.
+  var detectionTime: Nanoseconds { get }
   /// Returns a similar fault with the same targets, which is no more harmful than `generate` allows.
   func mutated(_ draws: Draws) -> Self
   /// Simpler versions to try when shrinking, the simplest first. The shrinker itself tries fewer targets.
@@ -18,6 +22,8 @@ package protocol HuntedFault: Fault {
 
 extension HuntedFault {
   package static var isDestructive: Bool { false }
+  package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] { [] }
+  package var detectionTime: Nanoseconds { .zero }
   package func mutated(_ draws: Draws) -> Self { self }
   package var simplified: [Self] { [] }
 }
@@ -44,13 +50,19 @@ package struct HuntTraits: Sendable {
   package let trigger: Trigger
   /// The kind of restart after which a real program notices the fault; nil if no restart is needed.
   package let revealedBy: HuntKind?
+  /// A kind with similar effects. A scenario that excludes it excludes this kind too, unless `hunt.with` lists this one.
+  package let resembles: HuntKind?
 
-  package init(weight: Int, _ timing: Timing = .timeout, trigger: Trigger = .never, revealedBy: HuntKind? = nil) {
+  package init(
+    weight: Int, _ timing: Timing = .timeout, trigger: Trigger = .never, revealedBy: HuntKind? = nil,
+    resembles: HuntKind? = nil
+  ) {
     precondition(weight > 0, "a kind that is never hunted has no traits")
     self.weight = weight
     self.timing = timing
     self.trigger = trigger
     self.revealedBy = revealedBy
+    self.resembles = resembles
   }
 }
 

@@ -10,6 +10,7 @@ package enum Chance: CaseIterable, Sendable {
   // Schedule
   case denseSchedule, knownTimeScale, usesActions, sparesAreExempt, healingPattern, healingPatternWithLoop
   case pattern, patternInDenseHunt, longPattern, longPatternDespiteTimeout, crashInFirstStart, stopsClients
+  case longOutage
   // Faults
   case targetsLeader, targetsSeveral, followsOtherFault, sameTarget, endsWithOtherFault, backgroundFault
   case shortCrash, shortFault, triggeredCrash, triggeredCrashOfOnlyNode, knownTrigger, unsyncedTrigger
@@ -54,6 +55,7 @@ package enum Chance: CaseIterable, Sendable {
     case .longPatternDespiteTimeout: (1, 5, "A pattern lasts for most of the run, although a timeout is known.")
     case .crashInFirstStart: (1, 6, "A node crashes in one of its first disk operations.")
     case .stopsClients: (1, 2, "The clients stop at a fault that may lose data.")
+    case .longOutage: (1, 12, "Random faults of services include an outage that lasts for `longest_outage`.")
     case .targetsLeader: (1, 2, "A fault targets the leader.")
     case .targetsSeveral: (1, 4, "A fault targets several nodes.")
     case .followsOtherFault: (1, 2, "A fault is timed relative to an earlier one.")

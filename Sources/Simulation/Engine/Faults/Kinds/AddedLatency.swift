@@ -67,6 +67,13 @@ extension AddedLatency: HuntedFault {
     return [.latency(from: from, to: to, add: delay)]
   }
 
+  package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
+    guard target.dependency != nil else { return [] }
+    return [
+      Experiment("latency", .common, .latency(from: target.nodeSelector, to: target.callerSelector, add: length))
+    ]
+  }
+
   package func mutated(_ draws: Draws) -> AddedLatency {
     AddedLatency(from: from, to: to, added: draws.time(added / 2, added * 3 / 2))
   }

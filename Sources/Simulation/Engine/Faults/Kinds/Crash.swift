@@ -155,6 +155,15 @@ extension Crash: HuntedFault {
   {
     [.crash(source.widened(target))]
   }
+
+  package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
+    let crash = FaultAction.crash(target.nodeSelector)
+    guard target.testsRecovery else { return [Experiment("crash", .uncommon, crash)] }
+    return [
+      Experiment("crash", .common, crash), Experiment("long outage", .common, crash, course: .long),
+      Experiment("repeated crashes", .variation, crash, course: .repeated),
+    ]
+  }
 }
 
 extension PowerLoss: HuntedFault {
@@ -166,6 +175,10 @@ extension PowerLoss: HuntedFault {
     -> [FaultAction]
   {
     [.power(source.widened(target))]
+  }
+
+  package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
+    target.testsRecovery ? [Experiment("power loss", .common, .power(target.nodeSelector))] : []
   }
 
   /// Lets the run's seed choose which changes survive.

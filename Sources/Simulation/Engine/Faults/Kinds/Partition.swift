@@ -311,6 +311,16 @@ extension FaultAction {
 // MARK: - Hunts
 
 extension Partition: HuntedFault {
+  package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
+    guard target.testsRecovery else { return [] }
+    let partition = FaultAction.partition(.groups([target.callers, [target.node]]))
+    return [
+      Experiment("partition", .common, partition),
+      Experiment("repeated partitions", .variation, partition, course: .repeated),
+      Experiment("long partition", .variation, partition, course: .long),
+    ]
+  }
+
   package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: space.isSingleNode ? 1 : 5) }
 
   package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)

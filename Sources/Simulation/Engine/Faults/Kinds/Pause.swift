@@ -58,6 +58,10 @@ extension FaultAction {
 // MARK: - Hunts
 
 extension Pause: HuntedFault {
+  package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
+    target.testsRecovery ? [Experiment("pause", .uncommon, .pause(target.nodeSelector))] : []
+  }
+
   package static func traits(in space: FaultSpace) -> HuntTraits? {
     space.clientsHoldState ? HuntTraits(weight: 10, .mild) : HuntTraits(weight: space.isSingleNode ? 1 : 3)
   }

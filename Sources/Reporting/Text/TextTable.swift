@@ -1,15 +1,12 @@
-import FaultlineText
-import Foundation
-
 /// A text table with left-aligned columns.
-struct TextTable {
+package struct TextTable {
   private let rows: [[String]]
 
-  init(_ header: [String], _ rows: [[String]]) {
+  package init(_ header: [String], _ rows: [[String]]) {
     self.rows = [header] + rows.map { $0.map { TerminalText.sanitized($0) } }
   }
 
-  var text: String {
+  package var text: String {
     let widths = rows[0].indices.map { column in rows.map { TerminalText.columns($0[column]) }.max() ?? 0 }
     return rows.map { row in
       var line = zip(row, widths).map { "  " + TerminalText.left($0, $1) }.joined()
@@ -18,9 +15,9 @@ struct TextTable {
     }.joined()
   }
 
-  var markdown: String {
+  package var markdown: String {
     ([rows[0], rows[0].map { _ in "---" }] + rows.dropFirst()).map { row in
-      "| \(row.map { $0.replacingOccurrences(of: "|", with: "\\|") }.joined(separator: " | ")) |\n"
+      "| \(row.map { $0.replacing("|", with: "\\|") }.joined(separator: " | ")) |\n"
     }.joined()
   }
 }

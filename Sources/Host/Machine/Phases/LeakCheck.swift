@@ -1,0 +1,70 @@
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+
+/// Counts the connections, descriptors and threads of each host whenever a fault begins, and finds those that grow.
+package struct LeakCheck {
+  private struct Series {
+    /// The start of the server to which the samples belong.
+    var serverStartedAt = Instant.never
+    var samples: [[Int]] = []
+  }
+
+  private static let resources = ["connections", "descriptors", "threads"]
+  /// Faults that begin closer together count as one.
+  private static let minInterval = Nanoseconds.milliseconds(100)
+
+  private let hosts: [MachineHost]
+  private var series: [Series]
+  private var faultCount = 0
+  private var nextSampleAt = Instant.zero
+
+  init(_ hosts: [MachineHost]) {
+    self.hosts = hosts
+    series = hosts.map { _ in Series() }
+  }
+
+  /// Takes a sample if a fault has begun since the last call.
+  mutating func observe(faultCount count: Int, at now: Instant) {
+    guard exchange(&faultCount, with: count) != count, now >= nextSampleAt else { return }
+    nextSampleAt = now + Self.minInterval
+    for host in hosts {
+      series[host.index] = Series(serverStartedAt: host.history.serverStartedAt, samples: samples(of: host))
+    }
+  }
+
+  /// Returns the host's samples since its server started, with one for the present.
+  private func samples(of host: MachineHost) -> [[Int]] {
+    guard host.role != nil, let processes = host.virtual?.processes, !processes.isEmpty else { return [] }
+    let earlier = series[host.index]
+    let present = [
+      host.network.stack.connections.count, processes.reduce(0) { $0 + $1.descriptorCount },
+      processes.reduce(0) { $0 + $1.threadCount },
+    ]
+    return (earlier.serverStartedAt == host.history.serverStartedAt ? earlier.samples : []) + [present]
+  }
+
+  /// Compares the samples with the present state.
+  var report: LeakReport {
+    var report = LeakReport()
+    for host in hosts where series[host.index].samples.count >= LeakReport.minFaults {
+      let samples = samples(of: host)
+      guard samples.count > LeakReport.minFaults else { continue }
+      report.checkedHosts.append(host.name)
+      let leaks = Self.resources.enumerated().lazy.map { index, resource in
+        LeakReport.Leak(host: host.name, resource: resource, amounts: samples.map { $0[index] })
+      }
+      // A connection has a descriptor, and often a thread.
+      if let leak = leaks.first(where: { Self.grows($0.amounts) }) { report.leaks.append(leak) }
+    }
+    return report
+  }
+
+  /// Whether each fault has added at least one unit on average. The first fault may fill a pool, and a single sample
+  /// may include a request in progress.
+  package static func grows(_ amounts: [Int]) -> Bool {
+    let warm = amounts.dropFirst()
+    guard let first = warm.first, let last = warm.last else { return false }
+    return last - first >= warm.count - 1 && zip(warm, warm.dropFirst(2)).allSatisfy { $0 < $1 }
+  }
+}

@@ -1,0 +1,66 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+
+extension HuntReport {
+  /// What one kind of fault did to one dependency, in a run without other faults.
+  package struct MatrixRow: Codable, Sendable {
+    /// The settings of the sweep point; empty without a sweep.
+    package let settings: String
+    /// A name such as `api → db:5432`, or the name of a node on which nothing depends.
+    package let dependency: String
+    package let fault: String
+    package let verdict: Verdict
+    /// The ID of the failure.
+    package var finding: String?
+    package var hadEffect = true
+    package var errors = 0
+    package var longestHangNs: Int64 = 0
+    /// Whether the run ended during the longest hang.
+    package var isHangUnfinished = false
+    /// Nil if the system did not recover.
+    package var recoveryNs: Int64?
+    /// Nil if the caller is idle without faults.
+    package var amplification: Double?
+    /// A sentence for each resource that grew with each repetition of the fault.
+    package var leaks: [String] = []
+
+    package init(settings: String, dependency: String, fault: String, verdict: Verdict) {
+      self.settings = settings
+      self.dependency = dependency
+      self.fault = fault
+      self.verdict = verdict
+    }
+
+    package static let headers = [
+      "dependency", "fault", "errors", "longest hang", "recovery", "retry amplification", "result",
+    ]
+
+    package var subject: String { settings.isEmpty ? dependency : "\(dependency) (\(settings))" }
+
+    package var result: String {
+      if let finding { return "✗ \(finding)" }
+      return verdict != .pass ? "? inconclusive" : hadEffect ? "✓" : "no effect"
+    }
+
+    /// The cells below `headers`.
+    package var cells: [String] {
+      func time(_ nanoseconds: Int64) -> String { nanoseconds == 0 ? "0" : HumanFormat.duration(nanoseconds) }
+      let hang = (isHangUnfinished ? "> " : "") + time(longestHangNs)
+      let factor = amplification.map { "×\(($0 * 10).rounded() / 10)" }
+      return [
+        subject, fault, "\(errors)", hang, recoveryNs.map(time) ?? "not reached", factor ?? "–",
+        result,
+      ]
+    }
+  }
+}
+
+extension [HuntReport.MatrixRow] {
+  /// The cells of the rows, with those of one dependency together.
+  package var table: [[String]] { grouped(by: \.subject).flatMap(\.elements).map(\.cells) }
+
+  /// A sentence for each leak.
+  package var leakNotices: [String] {
+    flatMap { row in row.leaks.map { "Under \(row.fault) of \(row.subject), \($0)." } }
+  }
+}
