@@ -62,7 +62,7 @@ package struct Fuzzer {
     let dependencies = baseline.dependencies ?? []
     self.dependencies = dependencies
     let experiments = points.indices.flatMap {
-      Survey(point: points[$0], dependencies: dependencies).runs(index: $0)
+      Survey(point: points[$0], dependencies: dependencies.assumed(atPoint: $0)).runs(index: $0)
     }
     survey = ArraySlice(experiments.enumerated().filter { shard.has($0.offset + 1) }.map(\.element))
     interleavesSurvey = points[0].countsFailovers || !dependencies.contains(where: \.mustRecover)
@@ -109,7 +109,7 @@ package struct Fuzzer {
     }
     guard var job = nextRecheck() ?? nextOfSearch() else { return nil }
     job.budget = budget
-    job.dependencies = dependencies
+    job.dependencies = dependencies.assumed(atPoint: job.point)
     if isGuided { job.knowledge = corpora[job.point].knowledge }
     let draws = Draws(seed: job.seed, stream: 1, odds: odds)
     job.allowedExits = knownExits.union(accepted.filter(Symptom.isExit)).sorted().filter {

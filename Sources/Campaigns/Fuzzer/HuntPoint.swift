@@ -8,6 +8,7 @@ import FaultlineWorkloads
 
 /// One parameter combination of a scenario's sweep, prepared for a hunt.
 package struct HuntPoint: Sendable {
+  private static let newAddressKey = "new_address"
   /// The least time for which a service's workload continues after a fault whose effects may outlast it.
   private static let minAftermath = Nanoseconds.seconds(10)
   /// By how much the number of operations may grow with a run.
@@ -23,6 +24,8 @@ package struct HuntPoint: Sendable {
   /// Says which expectations are missing in `baseline`; nil if none are.
   package let uncheckedNotice: String?
   package let plan: HuntPlan
+  /// The nodes that may get a new address. Only the baseline run can show that.
+  package var movableNodes: [String] = []
   /// The interval in which random faults are scheduled. Targeted and triggered faults can start outside it.
   package let window: Range<Nanoseconds>
   /// The context in which stored faults are read. It has no time limits, because `fitted` applies them.
@@ -34,7 +37,7 @@ package struct HuntPoint: Sendable {
   let roles: [Selector]
   let group: HuntGroup?
   /// Whether the scenario expects `no_leaks`, which only runs with enough faults can check.
-  private let checksLeaks: Bool
+  package let checksLeaks: Bool
   /// The baseline scenario with random thread scheduling; nil if the program does not support it.
   private let shuffled: Scenario?
 
@@ -163,6 +166,8 @@ package struct HuntPoint: Sendable {
   package func allows(_ trial: HuntTrial) -> Bool {
     let generated = trial.faults.filter { action(of: $0) == nil }
     guard generated.allSatisfy({ kind(of: $0) != nil }) else { return false }
+    let moved = generated.filter { $0.action.kind == Self.newAddressKey }.flatMap(\.action.sides).joined()
+    guard moved.allSatisfy({ movableNodes.contains(space.hosts.name(of: $0)) }) else { return false }
     // Links may end at a node that is exempt.
     let targets = generated.filter { $0.action.selectors.count == 1 }.flatMap(\.action.sides).joined()
     return targets.allSatisfy { victims.contains($0) || $0.index >= space.hosts.nodes.count }

@@ -107,3 +107,15 @@ struct Survey {
 extension Nanoseconds {
   func rounded(downTo unit: Nanoseconds) -> Nanoseconds { unit * (count / unit.count) }
 }
+
+extension [Dependency] {
+  /// Returns the dependencies for a sweep point. Only the first point has a baseline run, and the callers at the others
+  /// may use addresses.
+  package func assumed(atPoint point: Int) -> [Dependency] {
+    map { original in
+      var dependency = original
+      dependency.canCalleeMove = original.canCalleeMove && point == 0
+      return dependency
+    }
+  }
+}

@@ -26,6 +26,8 @@ package struct TrialRecord: Codable, Sendable {
   package var feedback: RunFeedback?
   /// Nil unless the run is an experiment on services, or their baseline run.
   package var matrix: [HuntReport.MatrixRow]?
+  /// Nil unless the run has checked `no_leaks`.
+  package var hasCheckedLeaks: Bool?
   /// Nil unless the run is the baseline run of services.
   package var dependencies: [Dependency]?
   /// The schedule of a hunt's run; nil if the run passed and has nothing to explore.
@@ -44,6 +46,7 @@ package struct TrialRecord: Codable, Sendable {
     for exit in result.allowedExits where !shows(exit.id) { self.symptoms.append(exit) }
     endedEarly = result.stop != .reached || result.recovery?.isComplete == false
     mayHideFailure = result.mayHideFailure
+    if result.scenario.expectations.contains(.noLeaks), verdict != .inconclusive { hasCheckedLeaks = true }
     let changes = result.figures.first { $0.measure.name == "leader_changes" }?.values.first
     failovers = result.recovery?.failovers ?? Int(changes ?? 0)
     automaticRestarts = result.recovery?.exits.count ?? 0

@@ -123,7 +123,9 @@ private final class HuntSearch: Strategy {
   private let baselineBehaviors: [UInt64]
   private var fuzzer: Fuzzer
   private let line: StatusLine
-  private var points: [HuntPoint] { target.points }
+  private let points: [HuntPoint]
+  /// Says why the hunt may test little; nil if it has no such reason.
+  private let idleNotice: String?
   private var options: CampaignOptions { trials.campaign.options }
 
   init(
@@ -133,13 +135,20 @@ private final class HuntSearch: Strategy {
     self.target = target
     line = StatusLine(isOn: !campaign.options.isQuiet, logs: true)
     let start = ContinuousClock.now
-    let points = target.points
+    var points = target.points
     let system = try SystemUnderTest(points.map(\.baseline), at: target.file.path, outputs: campaign.outputs)
     var isGuided = wantsGuidance
     let report: RunReport
     var record: TrialRecord
     (report, record, baseline) = try Self.runWithoutFaults(target, campaign.options, isGuided: &isGuided)
     try system?.record(report.accesses)
+    points[0].movableNodes = (record.dependencies ?? []).filter(\.canCalleeMove).map(\.callee)
+    self.points = points
+    let isIdle = points[0].baseline.cluster.program.processes?.hasServices == true && record.dependencies == nil
+    idleNotice =
+      isIdle
+      ? "No node called a node of another role in the run without faults, so no dependency was tested. "
+        + "Add a workload or a health check that uses the services." : nil
     failsBeforeFaults = points.count == 1 && baseline.exitsBeforeFaults
     if failsBeforeFaults { Terminal.log("A process exits before the fault window, so the search is skipped.\n") }
     fuzzer = Fuzzer(
@@ -201,6 +210,7 @@ private final class HuntSearch: Strategy {
     plan.notices = points.compactMap(\.uncheckedNotice).distinct
     plan.points = points.map(\.settings)
     plan.expectsFailover = points.contains(where: \.expectsFailover)
+    plan.expectsLeakCheck = points.contains(where: \.checksLeaks)
     plan.findsLeader = points.contains(where: \.countsFailovers)
     for mark in assertions { plan.assertions[mark.name] = mark.count > 0 }
     plan.rareEvents = baseline.rareEvents
@@ -279,7 +289,8 @@ private final class HuntSearch: Strategy {
   // MARK: Findings
 
   func investigate() throws {
-    trials.stored.plan.notices = try coverageNotices() + points.compactMap(\.uncheckedNotice).distinct
+    trials.stored.plan.notices =
+      try [idleNotice].compactMap(\.self) + coverageNotices() + points.compactMap(\.uncheckedNotice).distinct
     try trials.investigate { run in
       try trial(of: run).map { $0.point.scenario(of: $0.trial) }
     } _: { finding, example, investigation in

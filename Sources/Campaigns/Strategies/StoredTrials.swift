@@ -15,6 +15,7 @@ struct TrialPlan: Codable {
   var points: [String] = []
   var findsLeader = false
   var expectsFailover = false
+  var expectsLeakCheck: Bool?
   /// The rare events that a simulated program can reach.
   var rareEvents: [String] = []
   /// The assertions that the baseline run declared, and whether it reached them.
@@ -107,7 +108,7 @@ struct StoredTrials {
     report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario))
     report.findings = ledger.report.map { describe($0.finding, $0.entry, in: results.directory) }
     report.notices = plan.notices + report.tested.matrix.leakNotices
-    if let count = plan.remainingExperiments, count > 0, !plan.isMerged {
+    if let count = plan.remainingExperiments, count > 0 {
       report.notices.append(
         "The resilience matrix lacks \(HumanFormat.count(UInt64(count), "run")). Rerun the command to continue.")
     }
@@ -212,6 +213,11 @@ struct StoredTrials {
         "\(HumanFormat.count(UInt64(unsettled.count), "run")) may hide a failure, such as run \(first.number): \(first.sentence)."
       )
     }
+    if plan.expectsLeakCheck == true, !hasFailed, !records.contains(where: { $0.hasCheckedLeaks == true }) {
+      reasons.append(
+        "No run checked `no_leaks`, which needs the experiments that repeat a crash, a partition or a reset on a "
+          + "dependency. Rerun the command to continue, or use `run` with written faults.")
+    }
     if plan.expectsFailover, report.tested.failovers == 0 {
       reasons.append(
         "The leader never changed, so no failover was tested. Use a longer `duration` or shorter election "
@@ -231,6 +237,7 @@ extension ResultSet {
       let plans = try parts.flatMap { try $0.notes(TrialPlan.self, "plan", of: scenario) }
       guard var plan = plans.first else { continue }
       plan.shards = plans.flatMap(\.shards).distinct
+      plan.remainingExperiments = plans.compactMap(\.remainingExperiments).reduce(0, +)
       plan.isMerged = true
       try store(notes: [("plan", "", plan)], of: scenario)
     }

@@ -96,7 +96,7 @@ struct ExpectationEvaluator {
       let detail = "not checked: no program kept running through \(LeakReport.minFaults) faults"
       return Finding(name: name, outcome: .inconclusive, detail: detail)
     }
-    return Finding(name: name, outcome: .passed, detail: "nothing grew on \(report.checkedHosts.listed)")
+    return Finding(name: name, outcome: .passed, detail: "nothing kept growing on \(report.checkedHosts.listed)")
   }
 
   private func unknownMembers(_ expectation: Scenario.Expectation) -> Finding {

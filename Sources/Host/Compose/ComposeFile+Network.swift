@@ -46,8 +46,8 @@ extension ComposeFile {
         warnings.ignore("sysctls.\(entry)", service.field.element(value), in: service.name)
         continue
       }
-      values[entry] = Tree(
-        variables.revealed(try service.field.element(value).text("a number")), at: value.location)
+      let number = variables.revealed(try service.field.element(value).text("a number"))
+      values[entry] = Tree(location: value.location, content: .text(number, plain: true))
     }
     return Tree(values, at: location)
   }

@@ -97,7 +97,7 @@ final class MachineHost: @unchecked Sendable {
     network = MachineNetwork(
       NetworkStack(ip: cluster.ip(of: index)) { connectsHosts && cluster.host(at: $0) != nil })
     middlebox = Middlebox(cluster)
-    network.currentAddress = { cluster.owner(of: $0).map(cluster.ip) ?? $0 }
+    network.currentAddress = cluster.currentAddress
     observer = configuration.makeObserver(for: index)
     observer.awaitsCluster = !lifecycle.isReady
   }

@@ -51,7 +51,7 @@ package struct MachineImage: Hashable, Sendable {
   /// The location of each volume in the `RunVolumes` store, keyed by target path.
   package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
-  /// Whether `/etc/hosts` lists the hosts. If not, programs have to ask the name server.
+  /// Whether `/etc/hosts` lists the other hosts. If not, programs have to ask the name server.
   package var listsHosts = true
   /// The contents of additional files below `/dev`, keyed by path. A file that begins with `#!` is executable.
   package var tools: [String: String] = [:]
@@ -157,11 +157,24 @@ package struct MachineImage: Hashable, Sendable {
   /// The first mount source that does not exist on the host, if any.
   package var missingMount: String? { mounts.first { !FileManager.default.fileExists(atPath: $0.real) }?.real }
 
+  private static func hostsFile(_ hosts: [(name: String, ip: UInt32)]) -> String {
+    "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined()
+  }
+
+  /// Writes a new address into `/etc/hosts` of the machine at `root`, while none of its programs is running.
+  package func recordAddress(_ ip: UInt32, in root: String) {
+    // A program may have replaced the file, so symlinks are resolved within the machine.
+    guard let path = FileTree(root).hostPath(of: "/etc/hosts") else { return }
+    let descriptor = open(path, O_WRONLY | O_TRUNC | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+    guard descriptor >= 0 else { return }
+    try? FileHandle(fileDescriptor: descriptor, closeOnDealloc: true).write(
+      contentsOf: Data(Self.hostsFile([(name, ip)]).utf8))
+  }
+
   /// The content of the generated system files, such as `/etc/hosts`, keyed by path.
   private var files: KeyValuePairs<String, String> {
     [
-      "/etc/hosts": "127.0.0.1 localhost\n"
-        + (listsHosts ? hosts : []).map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
+      "/etc/hosts": Self.hostsFile(hosts.filter { listsHosts || $0.name == name }),
       "/etc/hostname": name + "\n",
       "/etc/resolv.conf": "nameserver 127.0.0.11\n",
       "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\nprotocols: files\nservices: files\n",

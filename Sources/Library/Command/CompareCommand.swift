@@ -124,7 +124,7 @@ struct StoredComparison: ParsableArguments {
 
   private func compareHunts(_ before: ResultSet, _ after: ResultSet, report: String?, isQuiet: Bool) throws {
     var comparison = MatrixComparison(try HuntReport(before), try HuntReport(after))
-    guard comparison.hasCommonRows else {
+    guard comparison.isComparable else {
       throw ResultError.bad(
         path: after.directory,
         "no row of the resilience matrix is in both hunts; expected two hunts in the same services")

@@ -52,7 +52,10 @@ package struct MatrixComparison: Encodable {
     }
   }
 
-  package var hasCommonRows: Bool { rows.contains { $0.before != nil && $0.after != nil } }
+  /// Whether the hunts have common rows, or the later one ended before it had any.
+  package var isComparable: Bool {
+    rows.contains { $0.before != nil && $0.after != nil } || !rows.isEmpty && rows.allSatisfy { $0.after == nil }
+  }
 
   /// Checks every row against a threshold.
   ///

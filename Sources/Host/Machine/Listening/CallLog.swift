@@ -13,6 +13,8 @@ struct CallLog {
   }
 
   private struct Connection {
+    /// Differs from the host of the flow for a sidecar, whose packets use the links of another host.
+    let caller: Int
     let callee: Int
     let port: UInt16
     /// The sequence number of the first byte that has not been sent yet.
@@ -21,6 +23,8 @@ struct CallLog {
     var isWithinRequest = false
     /// The indices of the calls that wait for a response.
     var pending: [Int]
+    /// The calls that the latest response belongs to.
+    var answered: [Int] = []
   }
 
   private static let maxCalls = 500_000
@@ -28,6 +32,8 @@ struct CallLog {
   private static let fullPacketSize = 1_400
   /// A message that its sender follows by closing the connection, such as `QUIT`, needs no response.
   private static let maxFarewellTime = Nanoseconds.milliseconds(1)
+  /// A response that a reset follows within this time has probably been cut short.
+  private static let maxResponseTime = Nanoseconds.milliseconds(5)
 
   private(set) var calls: [ServiceCall] = []
   private var connections: [Flow: Connection] = [:]
@@ -37,9 +43,11 @@ struct CallLog {
     let flow = Flow(host: host.index, port: packet.source.port, id: packet.connection)
     guard var connection = connections[flow] else {
       guard packet.kind == .syn, let callee = host.cluster.owner(of: packet.destination.ip) else { return }
-      connections[flow] = Connection(callee: callee, port: packet.destination.port, pending: [calls.count])
-      return calls.append(
-        ServiceCall(from: host.index, to: callee, port: packet.destination.port, request: nil, at: now))
+      let member = host.sharedNetwork?.members.first { $0.openPorts.contains(packet.source.port) }
+      let caller = (member ?? host).index
+      let port = packet.destination.port
+      connections[flow] = Connection(caller: caller, callee: callee, port: port, pending: [calls.count])
+      return calls.append(ServiceCall(from: caller, to: callee, port: port, request: nil, at: now))
     }
     if packet.kind == .fin || packet.kind == .reset {
       for index in connection.pending where now - calls[index].at < Self.maxFarewellTime {
@@ -53,7 +61,8 @@ struct CallLog {
       connection.pending.append(calls.count)
       let request = RequestText.name(of: packet.payload)
       calls.append(
-        ServiceCall(from: host.index, to: connection.callee, port: connection.port, request: request, at: now))
+        ServiceCall(
+          from: connection.caller, to: connection.callee, port: connection.port, request: request, at: now))
     }
     connection.nextSequence = end
     connection.isWithinRequest = packet.payload.count >= Self.fullPacketSize
@@ -62,26 +71,33 @@ struct CallLog {
 
   mutating func observe(received packet: Packet, by host: MachineHost, at now: Instant) {
     let flow = Flow(host: host.index, port: packet.destination.port, id: packet.connection)
+    if packet.kind == .reset {
+      for index in connections[flow]?.answered ?? []
+      where now - (calls[index].endedAt ?? now) < Self.maxResponseTime {
+        calls[index].isAnswered = false
+      }
+    }
     if packet.kind == .fin || packet.kind == .reset { return close(flow, at: now) }
     guard packet.kind == .data || packet.kind == .synAck, let pending = connections[flow]?.pending else { return }
     for index in pending {
       calls[index].endedAt = now
       calls[index].isAnswered = true
     }
+    if !pending.isEmpty, packet.kind == .data { connections[flow]?.answered = pending }
     connections[flow]?.pending = []
     connections[flow]?.isWithinRequest = false
   }
 
   /// Ends the calls on connections that the host has given up. After a timeout, no packet shows that.
   mutating func observeTimeouts(on host: MachineHost, at now: Instant) {
-    let waiting = connections.filter { $0.key.host == host.index && !$0.value.pending.isEmpty }
+    let waiting = connections.filter { $0.value.caller == host.index && !$0.value.pending.isEmpty }
     guard !waiting.isEmpty else { return }
-    let open = host.network.stack.rows.filter { $0.state == .synSent || $0.state == .established }.map(\.local.port)
+    let open = host.openPorts
     for flow in waiting.keys where !open.contains(flow.port) { close(flow, at: now) }
   }
 
   mutating func observeCrash(of host: Int, at now: Instant) {
-    for flow in connections.keys where flow.host == host { close(flow, at: now) }
+    for (flow, connection) in connections where connection.caller == host { close(flow, at: now) }
   }
 
   private mutating func close(_ flow: Flow, at now: Instant) {
@@ -90,6 +106,13 @@ struct CallLog {
 
   /// Whether a host has a connection to a port of another one.
   func isConnected(_ caller: Int, to callee: Int, port: UInt16) -> Bool {
-    connections.contains { $0.key.host == caller && $0.value.callee == callee && $0.value.port == port }
+    connections.values.contains { $0.caller == caller && $0.callee == callee && $0.port == port }
+  }
+}
+
+extension MachineHost {
+  /// The local ports of the connections that are being opened or are established.
+  fileprivate var openPorts: [UInt16] {
+    network.stack.rows.filter { $0.state == .synSent || $0.state == .established }.map(\.local.port)
   }
 }

@@ -81,7 +81,20 @@ extension ServerSettings {
   fileprivate func needsAddress(of node: Int) -> Bool {
     let own = program(of: node)
     let stored = Array(own.files.values) + (own.setup?.arguments ?? [])
-    return own.address != nil || own.leader != nil || networkOwners.values.contains(node)
+    let isMentioned = allPrograms.flatMap(\.texts).contains {
+      $0.contains("${\(nodes[node]).ip}") || $0.contains("%ip")
+    }
+    return own.address != nil || own.leader != nil || networkOwners.values.contains(node) || isMentioned
       || stored.contains { $0.contains("${ip}") }
+  }
+}
+
+extension ServerSettings.Program {
+  /// The settings through which a program can learn an address.
+  fileprivate var texts: [String] {
+    let commands =
+      [command, setup, client.command].compactMap(\.self) + processes.values
+      + client.operations.values.map(\.command)
+    return commands.flatMap(\.arguments) + files.values + environment.values + client.options.values
   }
 }

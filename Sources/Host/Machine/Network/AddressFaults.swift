@@ -93,6 +93,7 @@ struct DNSFault: DependencyFault {
     }.map { $0.page("how-to/fault-tests.md#faults-on-names-and-addresses") }
   }
 
+  func name(_ hosts: Hosts) -> String { "dns \(lookups.rawValue) on \(hosts.name(self.hosts))" }
   func change(_ host: inout HostState) { host.networkFaults.append(FaultAction(self)) }
 
   static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {

@@ -33,6 +33,9 @@ final class MachineCluster: @unchecked Sendable {
   /// Returns the host that has or had an address.
   func owner(of ip: UInt32) -> Int? { host(at: ip) ?? formerOwners[ip] }
 
+  /// Returns the present address of the host that has or had an address.
+  func currentAddress(of address: UInt32) -> UInt32 { owner(of: address).map(ip) ?? address }
+
   /// Gives a host an address that no host has had.
   func move(_ host: Int) {
     var address = Self.firstReplacement

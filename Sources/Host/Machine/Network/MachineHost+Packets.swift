@@ -63,6 +63,7 @@ extension MachineHost {
     cluster.move(index)
     network.stack.move(to: cluster.ip(of: index))
     virtual?.configureNetwork(program.tcp)
+    if let root = virtual?.root { image?.recordAddress(cluster.ip(of: index), in: root) }
     note("the address is now \(SocketAddress.text(cluster.ip(of: index)))")
   }
 

@@ -79,6 +79,13 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
     }.map { $0.page("how-to/fault-tests.md#faults-on-connections") }
   }
 
+  func name(_ hosts: Hosts) -> String {
+    let port = rule.port.map { ":\($0)" } ?? ""
+    let peers = rule.peers.isEmpty ? "" : " from \(hosts.name(rule.peers))"
+    let request = rule.request.map { " for '\($0.text)'" } ?? ""
+    return "\(Self.key) \(hosts.name(self.hosts))\(port)\(peers)\(request)"
+  }
+
   func mapNamedHosts(_ transform: (NodeID) -> NodeID?) -> Self? {
     var fault = self
     fault.rule.peers = rule.peers.compactMap(transform)
@@ -115,7 +122,7 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
     case .loseRequest, .loseResponse:
       return dependency.calls.map { call in
         let name =
-          (Name.kind == .loseRequest ? "lost request" : "lost response") + (call.isEmpty ? "" : ": \(call)")
+          (Name.kind == .loseRequest ? "lost request" : "lost response") + ": \(call.isEmpty ? "any" : call)"
         let action = fault { rule in
           rule.request = call.isEmpty ? nil : TextPattern(known: call.replacing(" ", with: ".*"))
           rule.times = Name.kind == .loseRequest ? MiddleboxRule.maxTimes : MiddleboxRule.huntedResponses

@@ -58,8 +58,7 @@ final class NameServer: HostTask {
     func response(_ addresses: [UInt32]) -> [UInt8] {
       query.response(addresses: owners.map { addresses[$0] }, timeToLive: timeToLive)
     }
-    // A real host finds its own name in `/etc/hosts`, which no fault affects.
-    guard owners != [host.index], let (fault, earlierAddresses) = host.lookups.faults.last else {
+    guard let (fault, earlierAddresses) = host.lookups.faults.last else {
       return (response(cluster.addresses), .zero)
     }
     if fault.lookups != .stale || response(earlierAddresses) != response(cluster.addresses) {

@@ -60,11 +60,13 @@ package struct LeakCheck {
     return report
   }
 
-  /// Whether each fault has added at least one unit on average. The first fault may fill a pool, and a single sample
-  /// may include a request in progress.
+  /// Whether the amount has risen several times without falling back, and has not leveled off. The first fault may
+  /// fill a pool, a sample may include a request in progress, and only some of the faults may cause the leak.
   package static func grows(_ amounts: [Int]) -> Bool {
-    let warm = amounts.dropFirst()
-    guard let first = warm.first, let last = warm.last else { return false }
-    return last - first >= warm.count - 1 && zip(warm, warm.dropFirst(2)).allSatisfy { $0 < $1 }
+    let floors = amounts.indices.map { amounts[$0...].min() ?? 0 }
+    let rises = floors.indices.dropFirst(2).filter { floors[$0] > floors[$0 - 1] }
+    guard rises.count >= LeakReport.minFaults - 1, let last = rises.last else { return false }
+    let longestPause = zip(rises, rises.dropFirst()).map { $1 - $0 }.max() ?? 1
+    return amounts.count - 1 - last < longestPause
   }
 }

@@ -266,7 +266,8 @@ extension ServerSettings: ProcessSettings {
     let listsHosts = !needsNameServer(in: scenario)
     let hosts = cluster.names.enumerated().map { index, name in
       let kind = MachineHost.Kind.isolated { program in
-        var image = try machine(for: program, named: name, hosts: addresses)
+        var image = try machine(
+          for: program, named: name, hosts: addresses.map { ($0.name, cluster.currentAddress(of: $0.ip)) })
         image.runsTemplates = template != nil
         image.listsHosts = listsHosts
         return image
@@ -290,7 +291,12 @@ extension ServerSettings: ProcessSettings {
     var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
       [clients] index, variant in
       if index < nodes.count, !hasServer(index) { return IdleRole(program(of: index)) }
-      guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
+      guard index >= nodes.count else {
+        var own = variant?.programs[index] ?? program(of: index)
+        // Sysctls belong to the network.
+        if let owner = cluster.networkOwners[index] { own.tcp = program(of: owner).tcp }
+        return ServerNode(own)
+      }
       // Clients start when the cluster is ready.
       guard let workload = scenario.delayed(by: (hosts[index].history.firstStart ?? .zero) - .zero).workload else {
         preconditionFailure("a scenario with clients must have a workload")

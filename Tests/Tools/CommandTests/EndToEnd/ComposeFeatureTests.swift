@@ -26,6 +26,19 @@ struct ComposeFeatureTests {
     #expect(!files.contains { String(decoding: $0, as: UTF8.self).contains("swordfish") })
   }
 
+  @Test("TCP sysctls apply to a service and its sidecar")
+  func sysctls() throws {
+    let project = try ComposeProject(
+      """
+      services:
+        app: {image: ./root, command: httpd -f, sysctls: [net.ipv4.tcp_keepalive_time=30]}
+        side: {image: ./root, command: sh /side, network_mode: 'service:app'}
+      x-faultline: {duration: 1s}
+      """, files: ["root/side": "echo say $(cat /proc/sys/net/ipv4/tcp_keepalive_time); httpd -f -p 81"])
+    let result = try project.run()
+    #expect(try result.status == 0 && project.printedLines() == ["30"], "\(result.text)")
+  }
+
   @Test("A sidecar shares localhost, the address and the partitions of its service", arguments: ["app", "side"])
   func sidecar(isolated: String) throws {
     let project = try ComposeProject(

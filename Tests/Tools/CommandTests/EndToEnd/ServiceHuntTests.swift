@@ -96,6 +96,32 @@ struct ServiceHuntTests {
     #expect(result.text.contains("the descriptors of worker grew with each fault") == (status == 1))
   }
 
+  @Test("A hunt that has not checked for leaks, or has seen no call, says so")
+  func untested() throws {
+    let leaks = try hunt(workspace(bug: "leaks"), runs: 1, "--set", "expect=[no_leaks]")
+    #expect(leaks.status == 2 && leaks.text.contains("No run checked `no_leaks`"), "\(leaks.text)")
+    let idle = try Workspace("nodes: [api, db], server: {command: sleep 1000}")
+    #expect(try hunt(idle, runs: 1).text.contains("no dependency was tested"))
+  }
+
+  @Test("The calls of a sidecar are its own dependency")
+  func sidecar() throws {
+    let workspace = try workspace(bug: "gives-up", "settle: {within: 20s}")
+    let result = try hunt(
+      workspace, runs: 2, "--set", "cluster.roles.pod={server: {command: sleep 100000}}", "--set",
+      "cluster.roles.worker.server.network_of=pod")
+    #expect(result.status == 1 && result.text.contains("worker → db:6379 long outage"), "\(result.text)")
+  }
+
+  @Test("A node finds its present address in `/etc/hosts`")
+  func ownAddress() throws {
+    let workspace = try Workspace(
+      "nodes: [db], server: {command: 'grep -x \"${ip} db\" /etc/hosts && sleep 1000'}",
+      "faults: [{at: 1s, for: 1s, new_address: db}]")
+    #expect(try workspace.run().status == 0)
+    #expect(try workspace.file("output.log").contains("10.2.0.1 db"))
+  }
+
   @Test("A verdict names the call that was interrupted")
   func interruptedCall() throws {
     let result = try workspace(bug: "keeps-silent-connections", "settle: {within: 20s}").run(
