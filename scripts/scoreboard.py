@@ -362,27 +362,28 @@ def print_scenarios(pool, systems):
     sys.exit(is_wrong)
 
 
-parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("faultline")
-parser.add_argument("table", choices=["scenarios", "hunts"])
-parser.add_argument("systems", nargs="*", metavar="system", help=", ".join(system.name for system in SYSTEMS))
-parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
-parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
-parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
-parser.add_argument(
-    "--out",
-    type=pathlib.Path,
-    default="results/hunts/scoreboard",
-    help="output directory; remove it after a rebuild",
-)
-parser.add_argument("--jobs", type=int, default=os.cpu_count())
-arguments = parser.parse_intermixed_args()
-names = set(arguments.systems) or {system.name for system in SYSTEMS}
-if unknown := names - {each.name for system in SYSTEMS for each in [system, *system.bugs]}:
-    parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug in results/bugs.md")
-chosen = [
-    system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in SYSTEMS
-]
-chosen = [system for system in chosen if system.bugs]
-with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as workers:
-    (print_hunts if arguments.table == "hunts" else print_scenarios)(workers, chosen)
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("faultline")
+    parser.add_argument("table", choices=["scenarios", "hunts"])
+    parser.add_argument("systems", nargs="*", metavar="system", help=", ".join(system.name for system in SYSTEMS))
+    parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
+    parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
+    parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
+    parser.add_argument(
+        "--out",
+        type=pathlib.Path,
+        default="results/hunts/scoreboard",
+        help="output directory; remove it after a rebuild",
+    )
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    arguments = parser.parse_intermixed_args()
+    names = set(arguments.systems) or {system.name for system in SYSTEMS}
+    if unknown := names - {each.name for system in SYSTEMS for each in [system, *system.bugs]}:
+        parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug in results/bugs.md")
+    chosen = [
+        system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in SYSTEMS
+    ]
+    chosen = [system for system in chosen if system.bugs]
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as workers:
+        (print_hunts if arguments.table == "hunts" else print_scenarios)(workers, chosen)
