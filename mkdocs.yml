@@ -131,6 +131,7 @@ nav:
       - docs/internals/transcripts.md
   - Results:
       - results/bugs.md
+      - results/services.md
       - results/findings.md
       - results/life-cycle.md
       - results/verdicts.md
