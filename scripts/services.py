@@ -131,7 +131,7 @@ SETS = {
             "service-recovers.*proxy",
             'cluster.server.files={server.conf: "listen 8000; resolver 127.0.0.11 valid=30s ipv6=off;'
             ' location / { set $api api:8000; proxy_pass http://$api; }"}',
-            "",
+            "{at: 10s, for: 5s, new_address: api}",
         ),
     ],
     "held-out": [
@@ -169,7 +169,7 @@ SETS = {
             "opnsense/plugins/issues/1787",
             "proxy ended.*(resolve|initialize server)",
             variable("INIT_ADDR=last,libc,none"),
-            "",
+            "{at: 10s, for: 10s, dns: {nodes: proxy, lookups: fail}}, {at: 11s, for: 1s, crash: proxy}",
         ),
     ],
 }
@@ -216,9 +216,7 @@ def run(scenario, *settings):
 def check_scenario(bug):
     """Prints whether the scenario, its faults and its fix behave as expected, and returns that."""
     faults = [f"duration={bug.duration}", f"faults=[{bug.faults}]"]
-    cases = [("baseline", [], 0)]
-    cases += [("faults", faults, 1), ("fix", [*faults, bug.fix], 0)] if bug.faults else [("fix", [bug.fix], 0)]
-    for label, settings, expected in cases:
+    for label, settings, expected in ("baseline", [], 0), ("faults", faults, 1), ("fix", [*faults, bug.fix], 0):
         code, text = run(bug.scenario, *settings)
         if code != expected or (code == 1 and not re.search(bug.symptom, text)):
             print(f"✗ {bug.name}: {label}: exit code {code}: {text}", flush=True)
