@@ -271,7 +271,7 @@ parser.add_argument("names", nargs="*", metavar="name", help=f"a bug, or one of 
 parser.add_argument("--faultline", default=".build/release/faultline", help="the executable")
 parser.add_argument("--seconds", type=float, default=120, help="CPU time limit per hunt")
 parser.add_argument("--seed", type=int, default=1, help="the seed of the hunts")
-parser.add_argument("--shrink", default="10s", help="time limit for shrinking a finding")
+parser.add_argument("--shrink", default="5s", help="time limit for shrinking a finding")
 parser.add_argument("--at-least", type=int, default=0, metavar="N", help="fail if hunts find fewer bugs")
 parser.add_argument("--out", type=pathlib.Path, default="results/hunts/services", help="output directory")
 arguments = parser.parse_intermixed_args()
