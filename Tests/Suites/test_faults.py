@@ -181,3 +181,9 @@ def test_lookups_fail_or_are_slow(faults):
         start = time.monotonic()
         socket.gethostbyname("echo")
         assert 2 <= time.monotonic() - start < 2.1
+
+
+def test_a_lost_response_can_look_like_an_orderly_close(faults):
+    with faults.lose_response("echo", close=True):
+        assert echo(connect(), b"executed") == b""
+    assert echo(connect(), b"last?") == b"executed"

@@ -150,10 +150,10 @@ class Faults:
         __tracebackhide__ = True
         return self._on("cut", node, after=after, port=port, of=of)
 
-    def lose_response(self, node, request=None, port=None, times=None, reset=None):
+    def lose_response(self, node, request=None, port=None, times=None, reset=None, close=None):
         """Lets the node execute the next request that matches a regular expression, but drops its response."""
         __tracebackhide__ = True
-        return self._on("lose_response", node, request=request, port=port, times=times, reset=reset)
+        return self._on("lose_response", node, request=request, port=port, times=times, reset=reset, close=close)
 
     def lose_request(self, node, request=None, port=None, times=None, reset=None):
         """Drops the next request that matches a regular expression before the node receives it."""

@@ -160,7 +160,12 @@ struct Middlebox {
       return nil
     }
     guard let request = rules[index].requests.removeValue(forKey: flow) else { return nil }
-    return lose(flow, .responsesLost, "the response to “\(request)” is lost", by: index)
+    let decision = lose(flow, .responsesLost, "the response to “\(request)” is lost", by: index)
+    guard rules[index].rule.closes else { return decision }
+    var end = packet
+    end.kind = .fin
+    end.payload = []
+    return Decision(forwarded: end)
   }
 
   /// Whether a packet matches the rule's `request`, either as it is or without its unprintable bytes.

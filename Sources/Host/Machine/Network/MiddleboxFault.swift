@@ -22,6 +22,8 @@ struct MiddleboxRule: Hashable, Sendable {
   var peers: [NodeID] = []
   /// Whether the peers get a reset instead of silence.
   var resets = false
+  /// Whether the caller sees an orderly close in place of a lost response.
+  var closes = false
   var idle: Nanoseconds?
   var bytes: UInt64 = 0
   var direction = Direction.responses
@@ -120,14 +122,18 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
     case .cut:
       return [Experiment("truncated responses", .uncommon, fault { $0.bytes = MiddleboxRule.truncatedSize })]
     case .loseRequest, .loseResponse:
-      return dependency.calls.map { call in
-        let name =
-          (Name.kind == .loseRequest ? "lost request" : "lost response") + ": \(call.isEmpty ? "any" : call)"
-        let action = fault { rule in
+      return dependency.calls.flatMap { call in
+        var fault = Self(on: target) { rule in
           rule.request = call.isEmpty ? nil : TextPattern(known: call.replacing(" ", with: ".*"))
           rule.times = Name.kind == .loseRequest ? MiddleboxRule.maxTimes : MiddleboxRule.huntedResponses
         }
-        return Experiment(name, .singleCall, action)
+        let name = call.isEmpty ? "any" : call
+        guard Name.kind == .loseResponse else {
+          return [Experiment("lost request: \(name)", .singleCall, FaultAction(fault))]
+        }
+        let reset = Experiment("lost response: \(name)", .singleCall, FaultAction(fault))
+        fault.rule.closes = true
+        return [reset, Experiment("closed after: \(name)", .variation, FaultAction(fault))]
       }
     }
   }
@@ -195,6 +201,10 @@ extension MiddleboxRule {
         ]
       )
     case .loseRequest, .loseResponse:
+      let close = Key<Self>(
+        "close", \.closes, .flag,
+        "Whether the caller first reads the end of the stream, as after a proxy's timeout."
+      ).written { $0.closes }
       let explanation =
         kind == .loseRequest
         ? "Drops a request before the server receives it."
@@ -208,7 +218,7 @@ extension MiddleboxRule {
             $0.times != 1
           },
           reset,
-        ]
+        ] + (kind == .loseResponse ? [close] : [])
       )
     }
   }

@@ -61,7 +61,7 @@ struct ServiceHuntTests {
     let workspace = try workspace(bug: "none", "settle: {within: 20s}")
     let first = try hunt(workspace, runs: 2, "--out", "fixed")
     #expect(first.status == 0 && first.text.contains("The resilience matrix lacks"), "\(first.text)")
-    let rest = try hunt(workspace, runs: 27, "--out", "fixed")
+    let rest = try hunt(workspace, runs: 28, "--out", "fixed")
     #expect(rest.status == 0 && !rest.text.contains("lacks"), "\(rest.text)")
     #expect(rest.text.ranges(of: "long outage").count == 1 && rest.text.contains("lost response: blpop jobs"))
     #expect(try workspace.faultline("compare", "fixed", "fixed", "--threshold", "errors=+0").status == 0)
