@@ -257,7 +257,7 @@ package struct HuntPoint: Sendable {
     guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
     let faults = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
     let delays = DelayBounds(faults.map { ($0.begins..<$0.ends, $0.planned) })
-    let detection = faults.compactMap { ($0.action.fault as? any HuntedFault)?.detectionTime }.max() ?? .zero
+    let detection = faults.map(\.action.detectionTime).max() ?? .zero
     let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest, detection)
     scenario.expectations = baseline.expectations.map { expectation in
       switch expectation {

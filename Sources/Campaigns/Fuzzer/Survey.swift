@@ -19,7 +19,10 @@ struct SurveyRun: Codable, Sendable {
 
   /// Returns the rows for the result of this run.
   func rows(_ result: RunResult, _ record: TrialRecord) -> [HuntReport.MatrixRow] {
-    subjects.map { subject in
+    // Connections that have gone silent stay open until a timeout, even in a correct program.
+    let canLeak = result.scenario.faults.flatMap(\.actions).allSatisfy { $0.detectionTime == .zero }
+    let leaks = canLeak ? result.recovery?.leaks.leaks ?? [] : []
+    return subjects.map { subject in
       let impact = ServiceImpact(result, on: subject.dependency)
       var row = HuntReport.MatrixRow(
         settings: trial.settings, dependency: subject.name, fault: experiment, verdict: record.verdict)
@@ -30,7 +33,7 @@ struct SurveyRun: Codable, Sendable {
       row.isHangUnfinished = impact.isHangUnfinished
       row.recoveryNs = impact.recoveryTime?.count
       row.amplification = impact.amplification
-      row.leaks = result.recovery?.leaks.leaks.map(\.sentence) ?? []
+      row.leaks = leaks.map(\.sentence)
       return row
     }
   }
@@ -118,4 +121,9 @@ extension [Dependency] {
       return dependency
     }
   }
+}
+
+extension FaultAction {
+  /// See `HuntedFault.detectionTime`.
+  var detectionTime: Nanoseconds { (fault as? any HuntedFault)?.detectionTime ?? .zero }
 }

@@ -11,6 +11,8 @@ package struct LeakCheck {
   }
 
   private static let resources = ["connections", "descriptors", "threads"]
+  /// Rarer rises are those of a cache or a pool that is still warming up.
+  private static let maxFaultsPerRise = 4
   /// Faults that begin closer together count as one.
   private static let minInterval = Nanoseconds.milliseconds(100)
 
@@ -67,6 +69,6 @@ package struct LeakCheck {
     let rises = floors.indices.dropFirst(2).filter { floors[$0] > floors[$0 - 1] }
     guard rises.count >= LeakReport.minFaults - 1, let last = rises.last else { return false }
     let longestPause = zip(rises, rises.dropFirst()).map { $1 - $0 }.max() ?? 1
-    return amounts.count - 1 - last < longestPause
+    return longestPause <= maxFaultsPerRise && amounts.count - 1 - last < longestPause
   }
 }

@@ -31,7 +31,7 @@ struct ComposeFeatureTests {
     let project = try ComposeProject(
       """
       services:
-        app: {image: ./root, command: httpd -f, sysctls: [net.ipv4.tcp_keepalive_time=30]}
+        app: {image: ./root, command: sh -c 'httpd -f', sysctls: [net.ipv4.tcp_keepalive_time=30]}
         side: {image: ./root, command: sh /side, network_mode: 'service:app'}
       x-faultline: {duration: 1s}
       """, files: ["root/side": "echo say $(cat /proc/sys/net/ipv4/tcp_keepalive_time); httpd -f -p 81"])
