@@ -74,7 +74,7 @@ struct FaultPatternTests {
     let runs = try runs(
       expecting: "[linearizable]", ("cluster.nodes", "\(nodes)"), ("hunt.with", "[wipe, damage, io_error]"))
     #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml) == [])
-    #expect(Set(runs.flatMap(\.faults).flatMap(\.actions).map(\.kind)).count == 13)
+    #expect(Set(runs.flatMap(\.faults).flatMap(\.actions).map(\.kind)).count == 14)
   }
 
   @Test("Most runs begin with a durable first start, unless an experiment changes the odds")
