@@ -187,3 +187,10 @@ def test_a_lost_response_can_look_like_an_orderly_close(faults):
     with faults.lose_response("echo", close=True):
         assert echo(connect(), b"executed") == b""
     assert echo(connect(), b"last?") == b"executed"
+
+
+def test_requests_without_words_can_be_selected(faults):
+    with faults.lose_response("echo", request=r"\A\z"):
+        assert echo(connect(), b"prepare") == b"prepare"
+        with pytest.raises(ConnectionResetError):
+            echo(connect(), b"B\0\0\0\x0517")

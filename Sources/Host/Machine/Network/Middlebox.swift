@@ -168,11 +168,12 @@ struct Middlebox {
     return Decision(forwarded: end)
   }
 
-  /// Whether a packet matches the rule's `request`, either as it is or without its unprintable bytes.
+  /// Whether a packet matches the rule's `request`, as it is, without its unprintable bytes, or by its name.
   private func isRequested(_ packet: Packet, by index: Int) -> Bool {
     guard let pattern = rules[index].rule.request else { return true }
     return pattern.matchesQuickly(String(decoding: packet.payload, as: UTF8.self))
       || pattern.matchesQuickly(RequestText.printable(packet.payload[...]))
+      || pattern.matchesQuickly(RequestText.name(of: packet.payload))
   }
 
   private mutating func lose(_ flow: Flow, _ effect: FaultRecord.Effect, _ note: String, by index: Int) -> Decision

@@ -124,10 +124,10 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
     case .loseRequest, .loseResponse:
       return dependency.calls.flatMap { call in
         var fault = Self(on: target) { rule in
-          rule.request = call.isEmpty ? nil : TextPattern(known: call.replacing(" ", with: ".*"))
+          rule.request = TextPattern(known: call.isEmpty ? #"\A\z"# : call.replacing(" ", with: ".*"))
           rule.times = Name.kind == .loseRequest ? MiddleboxRule.maxTimes : MiddleboxRule.huntedResponses
         }
-        let name = call.isEmpty ? "any" : call
+        let name = call.isEmpty ? "binary" : call
         guard Name.kind == .loseResponse else {
           return [Experiment("lost request: \(name)", .singleCall, FaultAction(fault))]
         }

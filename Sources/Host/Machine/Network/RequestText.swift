@@ -9,6 +9,8 @@ package enum RequestText {
   private static let maxDigits = 2
   /// If more words than this follow the same beginning of a request, they are data.
   private static let maxVariants = 4
+  /// The beginning of application data in TLS 1.2 and 1.3 (RFC 8446, section 5.2).
+  private static let encryptedRecordHeader: [UInt8] = [23, 3, 3]
   /// A PostgreSQL message begins with its type and its length, either of which may look like a letter.
   private static let postgresHeaderSize = 5
 
@@ -19,6 +21,7 @@ package enum RequestText {
 
   /// Returns the first words of a request that are not data, such as `INSERT INTO orders` or `POST orders`.
   package static func name(of payload: [UInt8]) -> String {
+    guard !payload.starts(with: encryptedRecordHeader) else { return "" }
     let isPostgres = payload.count > postgresHeaderSize && payload[1] == 0 && payload[2] == 0
     var head = payload.dropFirst(isPostgres ? postgresHeaderSize : 0).prefix(maxBytes)
     if let version = head.firstRange(of: " HTTP/1.".utf8) { head = head[..<version.lowerBound] }

@@ -23,7 +23,7 @@ struct SuiteTests {
   func faults() throws {
     let tests = try String(contentsOfFile: "\(Self.suites)/test_faults.py", encoding: .utf8)
     let result = try run(Self.pytest, options: ["--twice"], files: ["test_faults.py": tests])
-    #expect(result.status == 0 && result.text.contains("27 passed"), "\(result.text)")
+    #expect(result.status == 0 && result.text.contains("28 passed"), "\(result.text)")
   }
 
   @Test("The example passes, and finds the duplicate of an API that retries blindly")
