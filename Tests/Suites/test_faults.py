@@ -145,7 +145,7 @@ def test_a_lost_request_is_not_executed(faults):
 
 
 def test_a_pattern_that_backtracks_without_end_does_not_hang(faults):
-    with faults.lose_response("echo", request="(a+)+$"):
+    with faults.lose_response("echo", request="(a+)+b"):
         assert echo(connect(), b"a" * 60 + b"!") == b"a" * 60 + b"!"
 
 
