@@ -6,6 +6,8 @@ Scenarios declare both with top-level keys:
     requires: {apt: [etcd-server], conda: {/opt/consul: [consul]}}
     expected_verdict: {violation: linearizable, message: overwritten, seeds: 1..10}
 
+A conda package named `pypi:NAME==VERSION` is a Python library, which pip installs into the directory instead.
+
 `expected_verdict` can also be `pass` (the default), `violation` or `inconclusive`. With `seeds`, at least one seed
 must show the violation. A scenario also requires the packages of the scenario that it extends, and inherits its
 verdict unless it declares one. A PATH is a scenario or a directory; subdirectories are not searched.
@@ -31,6 +33,8 @@ BUILDS = {
     "/kv/kv": ["go", "build", "-trimpath", "-o", "kv/kv", "kv/main.go"],
     "/bin/client": ["sh", "crashes/build.sh"],
 }
+# Maps the path of an executable that `install` compiles to its source file and libraries.
+DRIVERS = {"/opt/libraft-store": [str(SCENARIOS / "servers/unseen/libraft_store.c"), "-lraft", "-luv"]}
 
 
 class Expectation(NamedTuple):
@@ -75,7 +79,7 @@ def scenario_files(paths):
         found = sorted([*path.glob("*.yaml"), *path.glob("*.yml")]) if path.is_dir() else [path]
         if not found:
             sys.exit(f"error: {path} contains no scenarios")
-        files += [file.resolve() for file in found]
+        files += [file.resolve() for file in found if file.name != "bugs.yaml"]
     return list(dict.fromkeys(files))
 
 
@@ -91,8 +95,16 @@ def install_commands(files):
         yield ["apt-get", "update", "-qq"]
         yield ["apt-get", "install", "-y", "-qq", "--no-install-recommends", *missing]
     for prefix, packages in conda.items():
-        if not os.path.isdir(prefix):
-            yield ["micromamba", "create", "-qy", "--channel", "conda-forge", "--prefix", prefix, *sorted(packages)]
+        if os.path.isdir(prefix):
+            continue
+        libraries = {package for package in packages if package.startswith("pypi:")}
+        if programs := sorted(packages - libraries):
+            yield ["micromamba", "create", "-qy", "--channel", "conda-forge", "--prefix", prefix, *programs]
+        if names := sorted(library.removeprefix("pypi:") for library in libraries):
+            yield [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", prefix, *names]
+    for executable, inputs in DRIVERS.items():
+        if any(executable in str(documents(file)) for file in files):
+            yield ["gcc", "-O1", "-g", "-o", executable, *inputs]
 
 
 def is_installed(package):
