@@ -60,6 +60,8 @@ nav:
           - docs/how-to/your-own-nodes.md
       - Find and debug failures:
           - docs/how-to/hunt.md
+          - docs/how-to/invariants.md
+          - docs/how-to/steps.md
           - docs/how-to/services.md
           - docs/how-to/findings.md
           - docs/how-to/crashes.md

@@ -1,4 +1,5 @@
 import FaultlineOutcomes
+import FaultlineScenarios
 
 /// What a job needs to know about the earlier runs at its sweep point.
 struct Knowledge: Codable, Sendable {
@@ -12,6 +13,11 @@ struct Knowledge: Codable, Sendable {
   /// The estimated lengths of the program's timeouts.
   var timeouts: [CodableDuration] = []
   var calls: [Call] = []
+  var electionTimes: [CodableDuration] = []
+  var aims = AimStatistics()
+  var valueNames: Set<String> = []
+  /// See `StepFeedback.roleFunctions`.
+  var roleFunctions: [String] = []
 }
 
 /// The runs at one sweep point that found new behavior, and statistics of all runs there.
@@ -57,6 +63,12 @@ package struct Corpus {
     if let (kind, index) = feedback.targetBehavior.flatMap({ positions[$0] }) { entries[kind]?[index].tries += 1 }
     if let timeout = feedback.timeout {
       knowledge.timeouts = knowledge.timeouts.suffix(Self.maxTimeouts) + [timeout]
+    }
+    if let steps = feedback.steps {
+      for attempt in steps.attempts { knowledge.aims.add(attempt) }
+      knowledge.electionTimes = knowledge.electionTimes.suffix(Self.maxTimeouts) + steps.electionTimes
+      knowledge.valueNames.formUnion(steps.valueNames)
+      if knowledge.roleFunctions.isEmpty { knowledge.roleFunctions = steps.roleFunctions }
     }
     guard let trial else { return }
     for site in feedback.sites where !site.moments.isEmpty { add(Entry(site: site, trial: trial)) }

@@ -9,7 +9,7 @@ import FaultlineScenarios
 package struct FuzzJob: Codable, Sendable {
   enum Recipe: Codable {
     case baseline, random
-    case pattern(FaultPattern)
+    case opening(OpeningEpisode)
     case healing(HealingPattern)
     case mutation(Corpus.Entry)
     /// A schedule of an earlier version of the program.
@@ -80,8 +80,8 @@ package struct FuzzJob: Codable, Sendable {
     switch recipe {
     case .baseline: trial = HuntTrial()
     case .random: trial = build { RandomFaults(schedule: $0).generate() }
-    case .pattern(let pattern):
-      trial = build { PatternFaults(schedule: $0).repeatPattern(pattern, isLong: point.isReal) }
+    case .opening(let episode):
+      trial = build { OpeningSteps(schedule: $0).repeatEpisode(episode, isLong: point.isReal) }
     case .healing(let pattern): trial = build { HealingFaults($0).add(pattern, isLong: point.isReal) }
     case .replay(let stored): trial = point.fitted(try stored.trial(at: point))
     case .survey(let run): trial = try run.trial.trial(at: point)

@@ -9,10 +9,6 @@ import FaultlineWorkloads
 /// One parameter combination of a scenario's sweep, prepared for a hunt.
 package struct HuntPoint: Sendable {
   private static let newAddressKey = "new_address"
-  /// The least time for which a service's workload continues after a fault whose effects may outlast it.
-  private static let minAftermath = Nanoseconds.seconds(10)
-  /// By how much the number of operations may grow with a run.
-  private static let maxWorkGrowth: Int64 = 2
 
   /// The point's settings in `--set` syntax; empty if the scenario has no sweep.
   package let settings: String
@@ -53,11 +49,11 @@ package struct HuntPoint: Sendable {
 
   /// Whether the hunt must cause at least one leader change for its result to be conclusive.
   package var expectsFailover: Bool {
-    isReal && baseline.cluster.nodes.count > 1 && baseline.cluster.program.settings.findsLeader
+    isReal && baseline.cluster.nodes.count > 1 && baseline.findsLeader
       && !baseline.settle.skipped.contains(.failover)
   }
 
-  package var countsFailovers: Bool { baseline.cluster.program.settings.findsLeader }
+  package var countsFailovers: Bool { baseline.findsLeader }
 
   /// A warning that the runs are too short for the scenario's control loop; nil if they are long enough.
   package var durationWarning: String? {
@@ -75,7 +71,16 @@ package struct HuntPoint: Sendable {
   /// Whether an expectation depends on clients that keep running with their configured timeout.
   var limitsOutages: Bool { maxOutage != nil || group?.timeLimit != nil }
   var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
-  var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
+  var openings: [OpeningEpisode] { OpeningEpisode.allCases.filter { $0.isPossible(at: self) } }
+  /// Whether composed episodes may target the nodes freely. Services get experiments and random faults instead.
+  package var canComposeEpisodes: Bool {
+    let outages = EpisodeParts.outageKinds.filter { $0 != .partition || !space.isSingleNode }
+    return !plan.targetsMinority && baseline.heals == .all && outages.contains(where: kinds.contains)
+      && (leader != nil || !space.hasServices)
+  }
+  /// Whether a run with episodes may last longer than the scenario. That pays only if starts are expensive.
+  package var canStretchRuns: Bool { isReal && !space.isSingleNode && baseline.workload?.isGenerated == true }
+  var hasFollowers: Bool { space.hosts.program.roles.contains { $0.word == "followers" } }
   var healingPatterns: [HealingPattern] { HealingPattern.allCases.filter { $0.isPossible(at: self) } }
   /// The roles by which a finding may select nodes. With other seeds, a role could be a node that faults must spare.
   package var freeRoles: [Selector] { plan.targetsMinority ? [] : roles }
@@ -106,7 +111,7 @@ package struct HuntPoint: Sendable {
     let limited = ScenarioReader.faultContext(of: baseline)
     context = FaultContext(hosts: hosts, links: limited.links, resources: limited.resources)
     victims = hosts.nodes.filter { !plan.exemptNodes.contains($0) }.compactMap(hosts.number(of:))
-    let hasLeader = plan.exemptNodes.isEmpty && baseline.cluster.program.settings.findsLeader
+    let hasLeader = plan.exemptNodes.isEmpty && baseline.findsLeader
     roles = (hasLeader ? ["leader", "follower"] : []).compactMap { word in
       hosts.program.roles.first { $0.word == word }.map { $0.selectsAll ? .allTagged($0.tag) : .tagged($0.tag) }
     }
@@ -129,6 +134,7 @@ package struct HuntPoint: Sendable {
     space.tracksMajority =
       space.sparesClients || plan.targetsMinority || scenario.group.loop != nil
       || scenario.expectations.contains { $0.groupTimeLimit != nil }
+    space.allowsBursts = scenario.allowsBursts && !space.tracksMajority
     space.targetsMinority = plan.targetsMinority
     space.hasExemptNodes = plan.targetsMinority || !plan.exemptNodes.isEmpty
     space.drift = scenario.clocks.exceptions.isEmpty ? scenario.clocks.base.fastest : 0
@@ -160,7 +166,13 @@ package struct HuntPoint: Sendable {
     return action(of: fault) == nil ? kinds.first { $0.name == name } : nil
   }
 
-  func action(of fault: ScheduledFault) -> PlannedFault.Branch? { plan.actions.first { $0.action == fault.action } }
+  func action(of fault: ScheduledFault) -> PlannedFault.Branch? { action(matching: fault.action) }
+  func action(matching action: FaultAction) -> PlannedFault.Branch? { plan.actions.first { $0.action == action } }
+
+  /// Returns the fault window of a run, which may be longer than that of the scenario.
+  package func window(of setup: TrialSetup) -> Range<Nanoseconds> {
+    window.lowerBound..<max(window.upperBound, setup.stepsEnd ?? .zero)
+  }
 
   /// Whether the scenario's `hunt` section still allows the faults of a trial from an earlier version.
   package func allows(_ trial: HuntTrial) -> Bool {
@@ -178,11 +190,14 @@ package struct HuntPoint: Sendable {
     // The runs of services grow to fit their faults.
     guard !space.hasServices else { return original }
     var trial = original
-    let excess = (trial.faults.map(\.begins).max() ?? .zero) - (window.upperBound - Nanoseconds(1))
+    let window = window(of: trial.setup)
+    let excess =
+      (trial.faults.map { $0.hasOpenStart ? $0.at : $0.begins }.max() ?? .zero)
+      - (window.upperBound - Nanoseconds(1))
     let shift = excess > .zero ? excess + span / 10 : .zero
     trial.faults = trial.faults.map { original in
       var fault = original.delayed(by: .zero - shift)
-      fault.length = min(fault.length, window.upperBound - fault.begins)
+      fault.length = min(fault.length, window.upperBound - (fault.hasOpenStart ? fault.at : fault.begins))
       return fault
     }
     trial.setup.clientsStop = trial.setup.clientsStop.map { $0 - shift }.flatMap {
@@ -227,6 +242,7 @@ package struct HuntPoint: Sendable {
   private func scenario(in environmentSeed: UInt64) -> Scenario {
     let draws = Draws(seed: environmentSeed, stream: 0, odds: plan.odds)
     var scenario = draws.happens(.randomThreads) ? shuffled ?? baseline : baseline
+    scenario = varied(scenario, Draws(seed: environmentSeed, stream: 2, odds: plan.odds))
     scenario.seed = UInt64(draws.below(1_000_000_000))
     if plan.allows(.disk), draws.happens(.otherSyncTime) {
       let sync = draws.time(.microseconds(500), .milliseconds(10))
@@ -247,6 +263,15 @@ package struct HuntPoint: Sendable {
     return scenario
   }
 
+  /// Returns the scenario with random values for the settings in `hunt.vary`.
+  private func varied(_ scenario: Scenario, _ draws: Draws) -> Scenario {
+    let settings = plan.variedSettings.filter { _ in draws.happens(.variedSetting) }.map {
+      ($0.key, $0.draw(draws))
+    }
+    // Each setting is valid alone, but a combination may not be.
+    return settings.isEmpty ? scenario : (try? scenario.setting(settings)) ?? scenario
+  }
+
   package func scenario(of trial: HuntTrial) -> Scenario {
     var scenario = trial.setup.environment.map(scenario(in:)) ?? baseline
     scenario.seed = trial.setup.seed ?? scenario.seed
@@ -254,69 +279,31 @@ package struct HuntPoint: Sendable {
       scenario.allowedExits = Set(scenario.allowedExits + trial.setup.allowedExits).sorted()
       if trial.setup.isStartDurable { scenario.syncAt = scenario.syncAt ?? .zero + window.lowerBound }
     }
-    guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
-    let faults = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
-    let delays = DelayBounds(faults.map { ($0.begins..<$0.ends, $0.planned) })
-    let detection = faults.map(\.action.detectionTime).max() ?? .zero
-    let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest, detection)
-    scenario.expectations = baseline.expectations.map { expectation in
-      switch expectation {
-      case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
-      case .converges(let bound): .converges(within: bound + aftermath)
-      default: expectation
-      }
-    }
-    // Shorten the run, which reveals little once the cluster has had time to recover from the last fault.
-    let margin = max(span / 6, baseline.workload?.timeout ?? .zero)
-    let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
-    let needed = scenario.expectations == baseline.expectations ? detection : aftermath
-    var shift = needed - unused
-    if space.hasServices {
-      // The settle phase waits for a longer recovery, and ends as soon as the system has recovered.
-      let overrun = max(.zero, lastEnd + span / 6 - window.upperBound)
-      shift = min(needed, max(span / 2, delays.longest, Self.minAftermath)) - unused + overrun
-    }
-    // A time limit can be exceeded only in a run that outlasts it.
-    if let limit = group?.timeLimit, let workload = baseline.workload {
-      let end = Instant.zero + lastEnd + delays.longest + limit + workload.timeout * 2
-      shift = max(shift, min(end - workload.stop, baseline.duration))
-    }
-    scenario.moveEnd(
-      by: shift.rounded(downTo: .milliseconds(1)),
-      evenIfUnobserved: lastEnd > window.upperBound && space.hasServices)
-    scenario.slowClients(by: scenario.duration.count / baseline.duration.count / Self.maxWorkGrowth)
+    guard !trial.faults.isEmpty else { return scenario }
+    let timing = TrialTiming(trial, at: self)
+    timing.fit(&scenario)
+    let faults = trial.sequences.joined()
     // A server cannot be blamed for keeping connections that have gone silent.
-    if checksLeaks, detection == .zero, Self.canShowLeaks(faults) { scenario.expectations.append(.noLeaks) }
+    if checksLeaks, timing.detection == .zero, Self.canShowLeaks(Array(faults)) {
+      scenario.expectations.append(.noLeaks)
+    }
     if let stop = trial.setup.clientsStop { scenario.stopClients(at: .zero + stop) }
     for change in trial.setup.workloadChanges where workloadChanges.contains(change) { change.apply(to: &scenario) }
-    scenario.faults = faults.map { fault in
-      var planned = fault.planned
-      planned.name = space.hosts.name(planned.schedule, at: planned.trigger)
-      // Limit the trigger wait, because a later fault would leave no time for recovery and final reads.
-      let wait = max(fault.begins, window.upperBound - unused - fault.length) - fault.at
-      planned.trigger?.timeout = .milliseconds(wait.count / 1_000_000 + 1)
-      return planned
-    }
-    return scenario
+    // A varied workload may have fewer clients than the faults name.
+    let hosts = scenario.hosts.names.count
+    return scenario.with(
+      faults: faults.compactMap { original in
+        var fault = original
+        guard let action = fault.action.mapHosts({ $0.index < hosts ? $0 : nil }) else { return nil }
+        fault.action = action
+        fault.trigger?.timeout = timing.timeout(of: original)
+        return fault.planned
+      })
   }
 
   /// Whether the faults are repetitions of one fault, so that some program outlives enough of them.
   private static func canShowLeaks(_ faults: [ScheduledFault]) -> Bool {
     faults.count >= LeakReport.minFaults && faults.allSatisfy { $0.action == faults[0].action && $0.trigger == nil }
       && faults[0].action.sides.allSatisfy { $0.count == 1 }
-  }
-
-  /// Returns the length of the longest period in which at least one fault is always active. The program is given
-  /// this much extra time to recover, because delayed messages, delayed syncs, queues and TCP backoff can persist
-  /// that long after the faults end.
-  private static func longestStretch(of faults: [ScheduledFault]) -> Nanoseconds {
-    var longest = Nanoseconds.zero
-    var stretch = Nanoseconds.zero..<Nanoseconds.zero
-    for fault in faults.sorted(by: { $0.begins < $1.begins }) {
-      let start = fault.begins > stretch.upperBound ? fault.begins : stretch.lowerBound
-      stretch = start..<max(stretch.upperBound, fault.ends)
-      longest = max(longest, stretch.upperBound - stretch.lowerBound)
-    }
-    return longest
   }
 }

@@ -14,6 +14,9 @@ package struct ScheduledFault: Hashable, Sendable {
   /// Zero if the fault is instantaneous.
   var length: Nanoseconds
   var trigger: FaultTrigger?
+  var endTrigger: FaultTrigger?
+  /// See `PlannedFault.follows`.
+  var follows = false
   /// The time at which the fault started, or is expected to start. With a trigger, this is later than `at`.
   var begins: Nanoseconds
 
@@ -21,9 +24,15 @@ package struct ScheduledFault: Hashable, Sendable {
 
   /// Returns the fault as a scenario lists it, without a name.
   var planned: PlannedFault {
-    PlannedFault(
+    var fault = PlannedFault(
       id: id, name: "", schedule: .once(at: .zero + at, until: .zero + at + length, action), trigger: trigger)
+    fault.endTrigger = endTrigger
+    fault.follows = follows
+    return fault
   }
+
+  /// Whether the start depends on an event in the cluster, or on an earlier step.
+  var hasOpenStart: Bool { planned.hasOpenStart }
 
   /// The node or role that the fault mainly affects; nil if it affects several nodes or only clients.
   func subject(among nodes: [NodeID]) -> Selector? {
@@ -53,8 +62,7 @@ extension ScheduledFault {
     guard case .once(let at, let until, let action) = planned.schedule else { return nil }
     self.init(
       id: planned.id, action: action, at: at - .zero, length: until - at, trigger: planned.trigger,
-      begins: at - .zero)
-    trigger?.timeout = nil
+      endTrigger: planned.endTrigger, follows: planned.follows, begins: at - .zero)
   }
 }
 
@@ -67,6 +75,8 @@ package struct TrialSetup: Hashable, Codable, Sendable {
   package var workloadChanges: [WorkloadChange] = []
   /// The time in nanoseconds after which clients issue only final reads; nil if they do not stop early.
   private var clientsStopNS: Int64?
+  /// The time in nanoseconds at which steps end; nil if that is the end of the scenario's fault window.
+  private var stepsEndNS: Int64?
   /// Whether the files of the first start are durable before the faults begin.
   package var isStartDurable = false
   /// Whether the faults follow a `HealingPattern`, which chooses its own nodes.
@@ -75,6 +85,11 @@ package struct TrialSetup: Hashable, Codable, Sendable {
   package var allowedExits: [String] = []
 
   package init() {}
+
+  var stepsEnd: Nanoseconds? {
+    get { stepsEndNS.map { Nanoseconds($0) } }
+    set { stepsEndNS = newValue?.count }
+  }
 
   package var clientsStop: Nanoseconds? {
     get { clientsStopNS.map { Nanoseconds($0) } }
@@ -99,13 +114,28 @@ package struct HuntTrial: Sendable {
         trigger: armed?.trigger, begins: start))
   }
 
+  mutating func changeLast(_ change: (inout ScheduledFault) -> Void) { change(&faults[faults.count - 1]) }
+
+  /// The faults in the order of a scenario: by time, but with each step after the one that it follows.
+  var sequences: [[ScheduledFault]] {
+    var sequences: [[ScheduledFault]] = []
+    for fault in faults.sorted(by: { $0.id < $1.id }) {
+      if !fault.follows || sequences.isEmpty { sequences.append([]) }
+      sequences[sequences.count - 1].append(fault)
+    }
+    return sequences.sorted { ($0[0].at, $0[0].id) < ($1[0].at, $1[0].id) }
+  }
+
   /// Returns the trial with only the faults that started in `result`, and with their actual start times.
   package func asRun(in result: RunResult) -> HuntTrial {
     var trial = self
+    // A step that has missed its event stays, because the later episodes would start earlier without its wait.
+    let missed = Dictionary(
+      result.recording.missedEvents.map { (result.recording.faults[$0.fault].id, $0.at) }, uniquingKeysWith: min)
     trial.faults = faults.compactMap { fault in
-      guard let first = fault.occurrence(in: result) else { return nil }
+      guard let time = fault.occurrence(in: result)?.from ?? missed[fault.id] else { return nil }
       var fault = fault
-      fault.begins = max(fault.at, first.from - result.recording.readyAt)
+      fault.begins = max(fault.at, time - result.recording.readyAt)
       return fault
     }
     return trial
@@ -115,6 +145,7 @@ package struct HuntTrial: Sendable {
   package func replacingFaults(withThoseOf result: RunResult) -> HuntTrial {
     var trial = HuntTrial(setup: setup, faults: result.scenario.faults.compactMap(ScheduledFault.init))
     trial.setup.seed = result.seed
+    if setup.stepsEnd != nil { trial.setup.stepsEnd = result.scenario.healAt - .zero }
     return trial.asRun(in: result)
   }
 }
@@ -134,7 +165,7 @@ package struct StoredTrial: Hashable, Codable, Sendable {
     settings = point.settings
     setup = trial.setup
     faults = trial.faults.map { ScenarioWriter.text(of: $0.planned, point.context) }
-    waitsNS = trial.faults.allSatisfy { $0.trigger == nil } ? [] : trial.faults.map { ($0.begins - $0.at).count }
+    waitsNS = trial.faults.allSatisfy { $0.begins == $0.at } ? [] : trial.faults.map { ($0.begins - $0.at).count }
   }
 
   /// Reads the trial. Throws if a fault does not fit the scenario, for example because its node no longer exists.

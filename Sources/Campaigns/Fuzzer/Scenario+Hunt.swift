@@ -3,6 +3,8 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineShrinker
+import FaultlineWorkloads
 
 extension Scenario {
   /// The expectations that remain valid under arbitrary faults. Excludes measures such as availability, and
@@ -16,6 +18,14 @@ extension Scenario {
       }
     }
     return kept.isEmpty ? [.safety] : kept
+  }
+
+  /// Whether clients may send writes to other nodes than usual, without waiting. That would break session guarantees.
+  var allowsBursts: Bool {
+    guard let workload, case .think = workload.pacing, cluster.program.kind.usesRealProcesses else { return false }
+    let sessions: [Expectation] = [.readYourWrites, .monotonicReads, .monotonicWrites]
+    return workload.isGenerated && workload.operations.base is Register && cluster.nodes.count > 1
+      && !expectations.contains(where: sessions.contains)
   }
 
   /// Returns a notice that lists which of this scenario's expectations were dropped from `derived`, or nil if none
@@ -44,11 +54,7 @@ extension Scenario {
   /// because changing the duration could then change when the program's requests are sent.
   mutating func moveEnd(by time: Nanoseconds, evenIfUnobserved: Bool) {
     guard workload != nil || cluster.program.processes?.hasHealthChecks == true || evenIfUnobserved else { return }
-    duration = duration + time
-    healAt = healAt + time
-    guard let old = workload else { return }
-    workload?.stop = old.stop + time
-    workload?.finalReads = old.finalReads.map { $0 + time }
+    moveEnd(by: time)
   }
 
   /// Lowers the rate of operations, so that an outage of minutes costs little more than a short one.
@@ -78,7 +84,5 @@ extension Scenario {
   }
 
   /// Returns the scenario with `key` set to `value`; nil if the program has no such key.
-  func setting(_ key: String, to value: String) -> Scenario? {
-    try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: [(key, value)])
-  }
+  func setting(_ key: String, to value: String) -> Scenario? { try? setting([(key, value)]) }
 }

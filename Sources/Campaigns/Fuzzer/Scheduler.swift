@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineScenarios
 
 /// Decides what each run of a search tries: a sweep point, and there a pattern, a corpus entry or new faults. The
 /// decision depends only on the corpora, the seed and the run's number.
@@ -21,16 +22,16 @@ package struct Scheduler {
   package init(_ points: [HuntPoint], seed: UInt64) {
     self.points = points
     self.seed = seed
-    let patterns = FaultPattern.allCases.indices.flatMap { rank in
+    let episodes = OpeningEpisode.allCases.indices.flatMap { rank in
       points.indices.compactMap { point in
-        points[point].patterns.dropFirst(rank).first.map { (point, FuzzJob.Recipe.pattern($0)) }
+        points[point].openings.dropFirst(rank).first.map { (point, FuzzJob.Recipe.opening($0)) }
       }
     }
     let healing = HealingPattern.allCases.flatMap { pattern in
       points.indices.filter { pattern.isPossible(at: points[$0]) }.map { ($0, FuzzJob.Recipe.healing(pattern)) }
     }
     // A simulated program is checked at every step, so many random faults reveal more than a few patterns.
-    openings = [points[0].isReal ? patterns : Array(patterns.prefix(1)), healing]
+    openings = [points[0].isReal ? episodes : Array(episodes.prefix(1)), healing]
   }
 
   /// Plans the run with a 1-based number. Without `corpora`, runs are independent of each other.

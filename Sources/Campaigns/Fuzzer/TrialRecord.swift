@@ -85,6 +85,10 @@ package struct TrialRecord: Codable, Sendable {
   private static func target(of action: FaultAction, nodes: Int) -> String {
     let selectors = action.selectors
     for case .tagged(let role) in selectors { return role }
+    for case .state(let state) in selectors where state != .eventNode && state != .previousTarget {
+      return state.rawValue.inWords
+    }
+    if selectors.contains(.state(.eventNode)) || selectors.contains(.state(.previousTarget)) { return "one node" }
     let named = action.sides.first { !$0.isEmpty } ?? []
     if selectors.contains(.clients) || named.contains(where: { $0.index >= nodes }) { return "clients" }
     if named.count == 1 || selectors == [.random] { return "one node" }

@@ -19,8 +19,8 @@ extension Shrinker {
   mutating func trimStart() {
     let failure = Instant.zero + best.scenario.duration
     for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
-      let last = best.scenario.faults.filter { $0.moment < failure }.suffix(kept)
-      guard let first = last.first?.moment, first > .zero + .seconds(2) else { continue }
+      let last = best.scenario.faults.filter { $0.start < failure }.suffix(kept)
+      guard let first = last.first?.start, first > .zero + .seconds(2) else { continue }
       let late = best.scenario.with(faults: Array(last)).beginning(at: first - .seconds(1))
       if acceptFirst([late] + reseeded(late, 48), "start time") != nil { return }
     }
@@ -118,17 +118,8 @@ extension RunResult {
       }
     }
     return injections.enumerated().sorted {
-      ($0.element.moment, $0.offset) < ($1.element.moment, $1.offset)
+      ($0.element.start, $0.offset) < ($1.element.start, $1.offset)
     }.map(\.element)
-  }
-}
-
-extension PlannedFault {
-  fileprivate var moment: Instant {
-    switch schedule {
-    case .once(let at, _, _): at
-    case .repeating(let nemesis): nemesis.from
-    }
   }
 }
 
@@ -137,7 +128,7 @@ extension Scenario {
   /// depend on them.
   package func with(faults: [PlannedFault]) -> Scenario {
     changed {
-      $0.faults = faults
+      $0.faults = faults.relinked
       $0.nameFaults()
     }
   }

@@ -21,12 +21,16 @@ extension Shrinker {
     -> (runs: Int, failures: Int)?
   {
     let original = best.scenario
+    isolateEpisode()
     removeLateFaults()
     if !usesRealProcesses { minimizeFaultsIfRare() }
     minimizeFaults()
+    trimEnd()
     for index in best.scenario.faults.indices { simplifyAction(ofFault: index) }
     generalizeTargets(to: roles)
     let units = Self.roundUnits.filter { $0 * 8 <= original.duration.count }
+    // Steps that wait for events end at `heal_at`, which has moved with the end of the run.
+    let latestEnd = latestEnd - (original.duration - best.scenario.duration)
     let end = max(latestEnd, best.scenario.lastFaultEnd)
     let rounded = units.map { best.scenario.rounded(to: $0, except: keepsLength) }.filter { $0.lastFaultEnd <= end }
     _ = acceptFirst(Array(rounded.prefix { $0 != best.scenario }), "fault times")

@@ -294,8 +294,10 @@ extension Scenario {
       switch fault.schedule {
       case .once(let at, let until, let action):
         let nodes = fault.trigger?.nodes.compactMap(moved)
-        guard let action = moved(action), nodes != [] else { return nil }
+        let endNodes = fault.endTrigger?.nodes.compactMap(moved)
+        guard let action = moved(action), nodes != [] || fault.trigger?.nodes == [] else { return nil }
         fault.trigger?.nodes = nodes ?? []
+        fault.endTrigger?.nodes = endNodes ?? []
         fault.schedule = .once(at: at, until: until, action)
       case .repeating(var nemesis):
         nemesis.branches = nemesis.branches.compactMap { branch in

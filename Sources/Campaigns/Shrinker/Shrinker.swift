@@ -143,6 +143,7 @@ package struct Shrinker {
 
   private mutating func minimizeAll() {
     keepFailedExpectation()
+    isolateEpisode()
     truncateAfterFailure()
     resolveFaults()
     // Retry, because a repeating fault with required late occurrences could not be truncated before.

@@ -78,8 +78,9 @@ struct CrashPlanJob: WorkerJob {
       let nodes = Selector.hosts(point.trigger.nodes)
       let action = survival.map { FaultAction.power(nodes, keeping: $0) } ?? .crash(nodes)
       let schedule = PlannedFault.Schedule.once(at: .zero, until: Instant(nanoseconds: downtime), action)
-      return PlannedFault(
-        id: id, name: hosts.name(schedule, at: point.trigger), schedule: schedule, trigger: point.trigger)
+      var fault = PlannedFault(id: id, name: "", schedule: schedule, trigger: point.trigger)
+      fault.name = hosts.defaultName(of: fault)
+      return fault
     }
   }
 }

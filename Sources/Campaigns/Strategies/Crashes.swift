@@ -96,7 +96,7 @@ package struct Crashes {
     }
     var plan = TrialPlan(campaign.options.shard)
     plan.notices = [sentence] + [file.scenario.notice(ofExpectationsMissingIn: base)].compactMap(\.self)
-    plan.findsLeader = base.cluster.program.settings.findsLeader
+    plan.findsLeader = base.findsLeader
     plan.crashes = CrashPlan(trials: baseline.trials.count, options: selection)
     trials.stored.plan = plan
     try trials.save()

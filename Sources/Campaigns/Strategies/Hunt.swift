@@ -86,6 +86,7 @@ private struct HuntTarget {
     guard !points.contains(where: \.lacksWorkload) else {
       throw rejection("the scenario has no client operations for a hunt to check; add a workload")
     }
+    if let problem = scenarios.lazy.compactMap(\.variedSettingsProblem).first { throw rejection(problem) }
     guard !faultNames.isEmpty else { throw rejection("`hunt` excludes every fault kind; expected at least one") }
   }
 
@@ -101,9 +102,14 @@ private struct HuntTarget {
     let times = [points[0].window.lowerBound, points[0].window.upperBound].map { HumanFormat.moment($0.count) }
     var text =
       "Hunting in \(file.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(faultNames.joined(separator: ", "))."
+    if points.contains(where: { $0.canStretchRuns && $0.canComposeEpisodes }) {
+      text += " Some runs are longer, to fit more faults."
+    }
     if !file.scenario.faults.isEmpty { text += " The scenario's own faults are ignored." }
     if points.count > 1 { text += " The search time is split across \(points.count) sweep points." }
     if points.contains(where: \.changesWorkload) { text += " Some runs change the workload to expose stale reads." }
+    let varied = points.flatMap(\.plan.variedSettings).map(\.key).distinct
+    if !varied.isEmpty { text += " The runs vary \(varied.listed)." }
     for notice in points.compactMap(\.uncheckedNotice).distinct { text += " \(notice)" }
     if points.contains(where: { $0.baseline.recovery != nil && $0.baseline.workload?.hasFinalReads == true }) {
       text +=

@@ -41,18 +41,28 @@ struct Investigation {
   )
     throws -> Scenario?
   {
-    let end = Instant.zero + point.window.upperBound
-    let actions = point.plan.actions.map(\.action)
-    let scenario = point.scenario(of: trial)
-    guard
-      let result = shrink(
-        &finding, scenario, roles: point.freeRoles, latestEnd: end, share: Self.shrinkingShare, keeping: actions)
-    else { return nil }
     let original = StoredTrial(trial, at: point)
-    let shrunk = StoredTrial(trial.replacingFaults(withThoseOf: result), at: point)
+    // An earlier attempt may have timed out. Its result is kept, unless it no longer fails.
+    let wasAttempted = finding.schedules.dropFirst().contains(original)
+    let earlier = wasAttempted ? try? finding.schedules[0].trial(at: point) : nil
+    guard
+      let (result, smallest) = earlier.flatMap({ shrink(&finding, $0, at: point) })
+        ?? shrink(&finding, trial, at: point)
+    else { return nil }
+    let shrunk = StoredTrial(smallest, at: point)
     finding.schedules = [shrunk, original]
     finding.nearby = try rate(of: finding.id, near: shrunk, budget: budget, on: workers) ?? finding.nearby
     return result.scenario
+  }
+
+  private func shrink(_ finding: inout KnownFinding, _ trial: HuntTrial, at point: HuntPoint)
+    -> (RunResult, HuntTrial)?
+  {
+    let result = shrink(
+      &finding, point.scenario(of: trial), roles: point.freeRoles,
+      latestEnd: .zero + point.window(of: trial.setup).upperBound, share: Self.shrinkingShare,
+      keeping: point.plan.actions.map(\.action))
+    return result.map { ($0, trial.replacingFaults(withThoseOf: $0)) }
   }
 
   private func shrink(

@@ -152,7 +152,7 @@ struct StoredTrials {
       entry.note = "The failure did not reproduce."
       entry.reproduce = entry.reproduce.map { $0 + " --twice" }
     } else if !finding.isShrunk, finding.status == .open, entry.verdict == .violation {
-      entry.note = "Shrinking timed out. Rerun the command to try again, or use `shrink`."
+      entry.note = "Shrinking timed out. Rerun the command to continue, or use `shrink`."
     }
     return entry
   }

@@ -40,9 +40,18 @@ extension KnownFinding.Reproduction {
   /// Describes the last faults, one per line. Earlier faults are only counted, because a scenario that was not fully
   /// shrunk can have hundreds.
   package static func describe(_ faults: [PlannedFault]) -> [String] {
-    let last = faults.suffix(maxFaults).map { fault in
-      guard case .once(let at, let until, _) = fault.schedule, at < until else { return fault.name }
-      return "\(fault.name), for \(HumanFormat.duration((until - at).count))"
+    let last = faults.indices.suffix(maxFaults).map { index in
+      let fault = faults[index]
+      var text = fault.name
+      if fault.follows, index > 0 {
+        let pause = fault.start - faults[index - 1].start
+        text = (pause > .zero ? "\(HumanFormat.duration(pause.count)) later, " : "then ") + text
+      }
+      guard case .once(let at, let until, _) = fault.schedule, at < until else { return text }
+      let length = HumanFormat.duration((until - at).count)
+      guard var end = fault.endTrigger else { return "\(text), for \(length)" }
+      end.nodes = []
+      return "\(text), ending \(end.describe { _ in "" }) or after \(length)"
     }
     let hidden = UInt64(faults.count - last.count)
     return hidden == 0 ? last : ["\(HumanFormat.count(hidden, "earlier fault")), and then:"] + last

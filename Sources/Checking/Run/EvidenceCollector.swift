@@ -29,7 +29,8 @@ struct EvidenceCollector {
     case .eventually(let check):
       guard case .passed = processes?.settling?.commands[check] else { return CheckEvidence(.checks, count: 0) }
       return evidence(.checks, at: [clients.end], after: last(of: faults))
-    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .noLeaks, .sometimes:
+    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .noLeaks, .invariant,
+      .sometimes:
       return service
     }
   }

@@ -50,6 +50,9 @@ struct ExpectationEvaluator {
   func findings(stoppedAt end: Instant) -> [Finding] {
     clients.scenario.expectations.map { expectation in
       if case .safety = expectation, !hitLimit || !violations.isEmpty { return safety }
+      if case .invariant = expectation, !violations.isEmpty, finding(expectation).outcome == .violated {
+        return finding(expectation)
+      }
       return Finding(
         name: expectation.name, outcome: .inconclusive, detail: "not checked: the run ended at \(text(end - .zero))"
       )
@@ -82,6 +85,9 @@ struct ExpectationEvaluator {
     case .measure(let bound): measure(bound)
     case .eventually(let check): eventually(check)
     case .noLeaks: noLeaks
+    case .invariant(let invariant):
+      processes?.invariants[invariant]
+        ?? Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked: no server started")
     case .sometimes(let awaited): sometimes(awaited)
     }
   }
@@ -331,6 +337,7 @@ extension Scenario.Expectation {
     case .measure(let bound): bound.measure.name
     case .eventually: "eventually"
     case .noLeaks: "no_leaks"
+    case .invariant(let invariant): invariant.kind.rawValue
     case .sometimes: "sometimes"
     }
   }

@@ -98,7 +98,7 @@ extension Scenario {
       switch $0 {
       case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
       case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .available, .redundancy, .measure,
-        .eventually, .noLeaks, .sometimes:
+        .eventually, .noLeaks, .invariant, .sometimes:
         false
       }
     }

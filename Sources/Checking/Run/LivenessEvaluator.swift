@@ -76,6 +76,12 @@ struct LivenessEvaluator {
     }
   }
 
+  /// A server may legitimately stop replicating if it finds damaged files.
+  private var damagedFilesCause: String? {
+    let isDamaged = clients.recording.faults.contains { $0.effects[FaultRecord.Effect.damageFound.rawValue] > 0 }
+    return isDamaged ? "a fault had damaged files" : nil
+  }
+
   // MARK: Unfinished actions
 
   private var unfinishedActionCause: String? { interrupted.first.map(Self.alternativeCause) }
@@ -89,8 +95,11 @@ struct LivenessEvaluator {
   func downgrade(_ finding: Finding) -> Finding {
     guard finding.outcome == .violated, let report = processes?.settling else { return finding }
     let isPermanent =
-      finding.name == "eventually" || ["recovers", "available"].contains(finding.name) && !report.failures.isEmpty
-    guard isPermanent, let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause
+      finding.name == "eventually" || finding.isAboutLaggingNode
+      || ["recovers", "available"].contains(finding.name) && !report.failures.isEmpty
+    let damage = finding.isAboutLaggingNode ? damagedFilesCause : nil
+    guard isPermanent,
+      let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause ?? damage
     else { return finding }
     return Finding(name: finding.name, outcome: .inconclusive, detail: "\(finding.detail) (\(alternativeCause))")
   }
@@ -104,6 +113,15 @@ struct LivenessEvaluator {
     let detail = "\(first.detail) (\(Self.alternativeCause(for: action)))"
     let others = violations.filter { $0.process != first.process || $0.invariant != first.invariant }
     return (others, Finding(name: Finding.liveness, outcome: .inconclusive, detail: detail))
+  }
+}
+
+extension Finding {
+  /// Whether this is a violation of `catch_up`, or of the part of `consensus` that checks the same.
+  fileprivate var isAboutLaggingNode: Bool {
+    [NodeInvariant.Kind.catchUp, .consensus].contains {
+      $0.rawValue == name && symptom?.id.hasPrefix(Symptom(name).id) == true
+    }
   }
 }
 

@@ -126,7 +126,7 @@ extension RunResult {
       let isLeader = zip(up.values, leaders).map { $1 == name ? $0 : 0 }
       recording.metrics.series.append(.init(.raftIsVoter, process: process, values: isVoter))
       // The leader is known only if the scenario says how to find it.
-      guard scenario.cluster.program.settings.findsLeader else { continue }
+      guard scenario.findsLeader else { continue }
       recording.metrics.series.append(.init(.raftIsLeader, process: process, values: isLeader))
     }
   }

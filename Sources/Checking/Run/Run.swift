@@ -243,7 +243,8 @@ package struct Run: Sendable {
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
     let unread = clients.inconclusiveReasons(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
-    let failed = requiredFaults == .none ? [] : recording.failedActions + (processes?.unreachedTriggers ?? [])
+    let unreached = recording.missedEvents.map(\.sentence) + (processes?.unreachedTriggers ?? [])
+    let failed = requiredFaults == .none ? [] : recording.failedActions + unreached
     // Probes cover every server, so in a hunt it is irrelevant which servers the clients reached between faults.
     let isProbed = scenario.workload?.isGenerated == true && requiredFaults != .all
     let isAudited = !isProbed && !scenario.settle.skipped.contains(.serviceRecovers)
@@ -282,6 +283,9 @@ package struct Run: Sendable {
       let restarts = recording.faults.flatMap(\.occurrences).filter { $0.action?.stopsProcesses == true }
       let hadRestart = restarts.contains { $0.from.nanoseconds <= explanation.culprit.end ?? .max }
       result.registerSymptoms = RegisterSymptoms.all(in: evaluation.history, explanation, hadRestart: hadRestart)
+    }
+    if telemetry.knownBehaviors != nil {
+      result.valueNames = processes?.valueNames ?? Set(programs[0].details.map(\.name.description))
     }
     result.tests = processes?.tests ?? []
     guard (try? result.excuseMissingFeatures(while: shouldContinue)) != nil else { return nil }

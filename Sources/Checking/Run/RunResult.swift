@@ -61,6 +61,8 @@ package struct RunResult: Hashable, Sendable {
   /// A description of the data loss that caused the failure; nil unless `diagnosed(while:)` identified one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
+  /// The names of the nodes' values, for which a hunt can wait. Empty unless the run has collected feedback.
+  package internal(set) var valueNames: Set<String> = []
   var tests: [TestResult] = []
   /// The anomalies of a history that is not linearizable.
   var registerSymptoms: [Symptom] = []

@@ -31,7 +31,9 @@ extension HostRole {
 
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
     let peers = host.network.stack.connections.map { "\($0.local.port) ↔ \(host.cluster.name(of: $0.remote))" }
-    return (status.has(0) ? [("role", .word("leader"))] : [])
+    let values = host.values.details()
+    let hasRole = values.contains { $0.name == "role" }
+    return (status.has(0) && !hasRole ? [("role", .word("leader"))] : []) + values
       + [
         ("connections", .text(peers.joined(separator: ", "))),
         ("last output", .text(host.output.recent.last ?? "")),
@@ -73,6 +75,7 @@ extension HostTask {
 /// The assertions, telemetry and lifecycle events that a host's programs reported during one step.
 struct StepObservations {
   var assertions: [ProgramAssertion] = []
+  var values: [ValueEvent] = []
   var scrapes: [Scrape] = []
   var spans: [Value] = []
   /// The result of each completed health check: the failure reason, or nil if it passed.

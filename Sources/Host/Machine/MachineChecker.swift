@@ -23,6 +23,8 @@ package struct MachineChecker: ProgramChecker {
   /// The node that most recently claimed leadership. `claims` holds the epoch of each node's last claim.
   private var leader: Int?
   private var claims: [Int: UInt64] = [:]
+  /// The nodes that claim leadership now. It is kept only for a hunt.
+  private var leaders: Set<Int> = []
   /// An arbitrary host, used to access the state that all hosts share.
   private var host: MachineHost?
   /// Nil unless the scenario has a `membership`.
@@ -107,7 +109,12 @@ package struct MachineChecker: ProgramChecker {
       host.ledger.witness?.observeServerStart(at: now)
       report.lastServerStart = now
     }
-    guard let status = host.role?.status, status.has(0) else { return }
+    let leads = host.role?.status.has(0) == true
+    if host.configuration.recordsObservations, leads != leaders.contains(host.index) {
+      leaders.formSymmetricDifference([host.index])
+      host.observer.observations.append(.leads(leads))
+    }
+    guard leads, let status = host.role?.status else { return }
     guard claims.updateValue(status.epoch, forKey: host.index) != status.epoch else { return }
     if readyAt != nil, leader != nil, leader != host.index { report.failovers += 1 }
     leader = host.index
@@ -175,6 +182,9 @@ package struct MachineChecker: ProgramChecker {
         DependencyFinder(settings: settings, log: log, hosts: host.lifecycle.allHosts, period: readyAt..<end)
         .dependencies
     }
+    report.valueNames = host?.configuration.monitor.missing.reported ?? []
+    report.invariants = host?.configuration.monitor.findings ?? [:]
+    report.inconclusiveReasons += host?.configuration.monitor.missing.inconclusiveReasons ?? []
     report.tests = host?.lifecycle.suite?.results
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host {
@@ -211,6 +221,7 @@ package struct MachineChecker: ProgramChecker {
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
       phases.observeFaults(simulation.faultCount, at: simulation.now)
+      if simulation.isDisturbed { system.hosts[0].configuration.monitor.observeFault() }
       control.advance(&simulation, system.hosts)
       requestedFaults?.advance(&simulation, system.hosts)
       for network in sharedNetworks { network.advance(&simulation) }

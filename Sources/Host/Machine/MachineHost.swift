@@ -73,6 +73,7 @@ final class MachineHost: @unchecked Sendable {
   var sharedNetwork: SharedNetwork?
   var middlebox: Middlebox
   var lookups = NameLookups()
+  var values = NodeValues()
   /// Whether the host gets another address at its next start.
   private var needsNewAddress = false
 
@@ -208,7 +209,7 @@ final class MachineHost: @unchecked Sendable {
   @discardableResult
   func update(to state: HostState) -> Bool {
     let releases = faults.holdsThreads && !state.holdsThreads
-    let stopsOrStarts = faults.stop != state.stop
+    let stopsOrStarts = faults.stop != state.stop || faults.burst != state.burst
     faults = state
     lifecycle.setAbsence(of: index, to: state.isAbsent)
     if state.isAbsent { history.powerOff() }

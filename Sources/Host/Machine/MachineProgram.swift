@@ -127,6 +127,7 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
   }
 
   func service(of process: Int) -> ServerPhase { hosts[process].service }
+  func value(_ name: String, of process: Int) -> String? { hosts[process].values.latest[name] }
   func lastError(of process: Int) -> String? { hosts[process].notReadyReason }
 
   func reseed(_ seed: UInt64) {

@@ -20,6 +20,14 @@ package final class FunctionProbes {
   /// Matches the names of interpreters, whose function coverage says nothing about the programs they run.
   private static let interpreters = TextPattern(
     known: #"^(bash|dash|busybox|python|pypy|perl|ruby|node|java|beam\.smp|dotnet|php|lua|[gm]awk)[\d.]*$"#)
+  /// Matches general-purpose libraries, which many programs load and whose functions would crowd out their own.
+  private static let commonLibraries = TextPattern(
+    known:
+      #"^(ld-.*|lib(c|m|dl|rt|util|pthread|resolv|nss_.*|nsl|anl|stdc\+\+|c\+\+(abi)?|gcc_s|atomic|gomp|ssl|crypto?"#
+      + #"|gcrypt|gpg-error|gnutls|nettle|hogweed|gmp|k5crypto|krb5.*|gssapi.*|com_err|keyutils|sasl2|ldap.*|lber.*|z|zstd"#
+      + #"|lzma|lz4|bz2|snappy|brotli.*|icu.*|xml2|yaml.*|curl|pcre.*|jemalloc|tcmalloc.*|systemd|cap.*|selinux|audit|pam"#
+      + #"|unwind.*|ffi|uv|ev|event.*|aio|uring|numa|boost_.*|protobuf|absl_.*|readline|tinfo|ncursesw?|idn2|unistring"#
+      + #"|p11-kit|tasn1|iconv|python.*|[a-z]*san))(-[\d.]+)?\.so"#)
   /// The top-level package names that identify Go's standard library and compiler-generated functions.
   private static let libraries: Set<Substring> = Set(
     """
@@ -39,15 +47,20 @@ package final class FunctionProbes {
 
   deinit { for (_, probes) in installed { probes.deallocate() } }
 
-  /// Returns the probes for an executable, or nil if it is not probed. The buffer is valid for the lifetime of this
-  /// object.
+  /// Returns the probes for an executable or a library. They are valid for the lifetime of this object.
   ///
-  /// - Parameter link: a symlink to the executable.
-  func probes(in link: String) -> UnsafeBufferPointer<vt_probe>? {
+  /// - Parameter link: a symlink to the file.
+  func probes(in link: String) -> vt_probes {
     let path = (try? FileManager.default.destinationOfSymbolicLink(atPath: link)) ?? link
     let name = String(path.split(separator: "/").last ?? "")
-    guard !Self.interpreters.matches(name), let file = Executable.at(link) else { return nil }
-    if let (_, probes) = installed.first(where: { $0.file === file }) { return UnsafeBufferPointer(probes) }
+    guard !Self.interpreters.matches(name), !Self.commonLibraries.matches(name), let file = Executable.at(link)
+    else { return vt_probes() }
+    let probes = installed.first { $0.file === file }?.probes ?? install(file, named: name)
+    let shift = probes.first.flatMap { probe in file.offset(of: probe.address).map { probe.address &- $0 } }
+    return vt_probes(all: probes.baseAddress, count: probes.count, code_shift: shift ?? 0, is_covered: true)
+  }
+
+  private func install(_ file: Executable, named name: String) -> UnsafeMutableBufferPointer<vt_probe> {
     let table = Self.table(of: file)
     let wanted = table.functions.enumerated().filter { !known.contains($1.behavior) }.map {
       vt_probe(address: $1.address, file: Int32(files.count), function: Int32($0), original: $1.firstByte)
@@ -56,7 +69,7 @@ package final class FunctionProbes {
     let probes = UnsafeMutableBufferPointer<vt_probe>.allocate(capacity: wanted.count)
     _ = probes.initialize(fromContentsOf: wanted)
     installed.append((file, probes))
-    return UnsafeBufferPointer(probes)
+    return probes
   }
 
   func name(of probe: vt_probe) -> String { files[Int(probe.file)].functions[Int(probe.function)] }

@@ -110,11 +110,7 @@ package final class MachineObserver {
         return found.count
       },
       on_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) },
-      find_probes: {
-        let probes = MachineObserver.at($0).probes?.probes(in: String(cString: $1!))
-        $2!.pointee = probes?.baseAddress
-        return probes?.count ?? 0
-      },
+      find_probes: { MachineObserver.at($0).probes?.probes(in: String(cString: $1!)) ?? vt_probes() },
       on_probe: { MachineObserver.at($0).take($1!.pointee) })
   }
 
@@ -137,6 +133,7 @@ package final class MachineObserver {
       case .before(let some), .after(let some): calls += some
       case .line: interest.actions |= 1 << VT_AT_OUTPUT.rawValue
       case .function: interest.actions |= 1 << VT_AT_FUNCTION.rawValue
+      case .cluster, .value: preconditionFailure("the simulation detects cluster events itself")
       }
     }
     for call in calls { interest.actions |= 1 << call.action.rawValue }

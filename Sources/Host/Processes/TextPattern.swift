@@ -39,6 +39,17 @@ package struct TextPattern: Hashable, Sendable {
   package static func == (left: TextPattern, right: TextPattern) -> Bool { left.text == right.text }
   package func hash(into hasher: inout Hasher) { hasher.combine(text) }
 
+  package var hasGroups: Bool { expression.numberOfCaptureGroups > 0 }
+
+  /// Returns the first capture group that took part in the match, or the match if the pattern has no group.
+  package func capture(in text: String) -> String? {
+    guard let match = expression.firstMatch(in: text, range: NSRange(text.startIndex..., in: text)) else {
+      return nil
+    }
+    let groups = hasGroups ? 1..<match.numberOfRanges : 0..<1
+    return groups.lazy.compactMap { Range(match.range(at: $0), in: text) }.first.map { String(text[$0]) }
+  }
+
   /// Returns the first capture group, or all of `text` if the pattern has no group. Returns nil if there is no
   /// match.
   package func find(in text: String) -> String? {

@@ -36,6 +36,10 @@ struct ValidateCommand: ParsableCommand {
   func run() throws {
     let files = try ScenarioFiles.validate(
       paths.isEmpty ? Self.scenarioDirectories() : paths, settings: settings.texts)
+    for file in files {
+      guard let problem = file.scenario.variedSettingsProblem else { continue }
+      throw CommandError(.badInput, "\(file.path): \(problem)")
+    }
     guard !quiet else { return }
     ScenarioFiles.warnAboutSkippedEntries(in: paths)
     for file in files { try Terminal.print(text(of: file)) }

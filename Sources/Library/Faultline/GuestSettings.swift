@@ -155,7 +155,7 @@ extension GuestSettings {
   }
 
   func checker(_ scenario: Scenario, seed: UInt64) -> Host.Checker {
-    let healed = scenario.faults.map(\.schedule.end).max() ?? .zero
+    let healed = scenario.faults.map { $0.hasOpenStart ? scenario.healAt : $0.schedule.end }.max() ?? .zero
     let rules = guests(over: scenario.duration).rules.map { rule in
       let period = rule.deadline.map { healed...(healed + max(.zero, Nanoseconds($0))) }
       return RuleChecker<Host.Member>.Rule(rule.name, within: period) { rule.holds($0.compactMap(Host.guest)) }

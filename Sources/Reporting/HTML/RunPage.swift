@@ -39,6 +39,7 @@ package struct RunPage {
         if let proof = record.proof { ProofDrawing(proof).write(into: &html) }
         if isFailure, record.trace != nil { messages(&html) }
         timeline(&html)
+        ValuesDrawing(record).write(into: &html)
         if record.isMesh { topology(&html) }
         if !isFailure, record.trace != nil { messages(&html) }
         output(&html)

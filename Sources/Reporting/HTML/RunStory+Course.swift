@@ -114,7 +114,7 @@ extension RunStory {
       case ("role", _, "pre-candidate"):
         collected.append(KeyEvent(at: at, text: "\(node) starts a pre-vote"))
       case ("role", _, "candidate"): collected.append(KeyEvent(at: at, text: "\(node) starts an election"))
-      case ("term", _, let term):
+      case ("term", _, let term) where !term.isEmpty:
         // A role and its term change in the same event, and the trace lists the role first.
         if let last = collected.last, last.at == at, last.text.hasPrefix(node), !last.text.contains("term") {
           collected[collected.count - 1].text += ", term \(term)"

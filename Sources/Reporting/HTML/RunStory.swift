@@ -58,7 +58,11 @@ package struct RunStory {
   ]
 
   private var violatedExpectations: [Finding] {
-    summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" }
+    // An expectation that only names a violated invariant adds nothing to the headline.
+    let repeated = summary.violations.map { "\($0.invariant) was violated" }
+    return summary.expectations.filter {
+      $0.outcome == .violated && $0.name != "safety" && !repeated.contains($0.detail)
+    }
   }
 
   /// The time that the report focuses on, in nanoseconds, or nil if there is none. Usually the time of the failure.

@@ -180,6 +180,7 @@ extension FaultRecord {
     case .responsesLost: HumanFormat.count(count, one: "response lost", many: "responses lost")
     case .requestsLost: HumanFormat.count(count, one: "request lost", many: "requests lost")
     case .lookupsAffected: HumanFormat.count(count, one: "lookup affected", many: "lookups affected")
+    case .burstOperations: HumanFormat.count(count, one: "operation sent", many: "operations sent")
     case .threadsHeld: HumanFormat.count(count, one: "thread held", many: "threads held")
     case .callsFailed: HumanFormat.count(count, one: "system call failed", many: "system calls failed")
     case .readingsFalsified: HumanFormat.count(count, one: "wrong reading", many: "wrong readings")

@@ -24,6 +24,8 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
   func service(of process: Int) -> ServerPhase
   /// Returns the most recent command or readiness check error as a sentence fragment, or nil if there was none.
   func lastError(of process: Int) -> String?
+  /// Returns the text that a node's running server last reported for a value, such as its term.
+  func value(_ name: String, of process: Int) -> String?
   /// Reseeds the random numbers that the programs receive from now on.
   func reseed(_ seed: UInt64)
 

@@ -77,7 +77,8 @@ import FaultlineTelemetry
       processesKilled, commandsGiven, clocksRead, syncedRecordsLost, recordsSpared, disksSpared, readingsFalsified,
       changesLost, threadsHeld, callsFailed, hostsStopped, serversStopped, serversKilled, serversStarted,
       nodesRetired,
-      actionsFailed, connectionsForgotten, connectionsCut, responsesLost, requestsLost, lookupsAffected
+      actionsFailed, connectionsForgotten, connectionsCut, responsesLost, requestsLost, lookupsAffected,
+      burstOperations
 
     @usableFromInline package var name: StaticText {
       switch self {
@@ -124,6 +125,7 @@ import FaultlineTelemetry
       case .responsesLost: "responses_lost"
       case .requestsLost: "requests_lost"
       case .lookupsAffected: "lookups_affected"
+      case .burstOperations: "burst_operations"
       case .threadsHeld: "threads_held"
       case .callsFailed: "calls_failed"
       }
@@ -231,6 +233,7 @@ import FaultlineTelemetry
   @usableFromInline package var messages = MessageCounts()
   @usableFromInline package var incidents = IncidentCounts()
   @usableFromInline package var faults: [FaultRecord] = []
+  package var missedEvents: [MissedEvent] = []
   /// Empty unless the plan requests it.
   package var faultTimeline = FaultTimeline()
   /// The number of random choices that each process made.

@@ -35,6 +35,7 @@ extension Simulation {
       for _ in 0..<inFlight { scheduleTurn(of: index, after: .zero) }
     }
     if faults.hasActiveFaults { watchStart(of: index) }
+    if processes[index].incarnation > 0 { announce(.restarted, on: index) }
     // Some selectors, such as {random: 3}, wait for more processes to be up.
     if faults.hasWaitingFaults { resolveWaitingFaults() }
   }
@@ -63,6 +64,7 @@ extension Simulation {
     incidents.recordsTorn += UInt64(crashOutcome.torn)
     processes[index].program = plan.program(of: index, variant: processes[index].variant)
     processes[index].status = processes[index].program.status
+    faults.leaders.observeCrash(of: index)
     if plan.digests { processes[index].digest.fold(UInt64(bitPattern: now.nanoseconds), 10) }
     checker.observeCrash(process: index, at: now)
     telemetry.crash(of: index, reason, at: now)

@@ -36,6 +36,7 @@ extension Simulation {
     recording.messages = counts
     recording.incidents = incidents
     recording.faults = faults.records
+    recording.missedEvents = missedEvents
     recording.faultTimeline = faults.timeline
     recording.draws = processes.indices.map { index in
       Recording.Draws(

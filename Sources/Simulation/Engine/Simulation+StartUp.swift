@@ -44,6 +44,7 @@ extension Simulation {
     readyAt = now
     plan.startUp = nil
     plan.duration = plan.duration + delay
+    if plan.healAt != .never { plan.healAt = plan.healAt + delay }
     plan.faults = plan.faults.map { $0.delayed(by: delay) }
     if case .core(let moment) = plan.healing { plan.healing = .core(at: moment + delay) }
     if var workload = plan.workload?.value {
@@ -116,6 +117,9 @@ extension Simulation {
     guard faults.active.isEmpty else { return nil }
     return faults.records.flatMap(\.occurrences).compactMap(\.until).max() ?? .zero
   }
+
+  /// Whether a fault is active, or an action has left the cluster partially changed.
+  package var isDisturbed: Bool { !faults.active.isEmpty || canResumeActions }
 
   /// The number of faults that have begun so far.
   package var faultCount: Int { faults.records.reduce(0) { $0 + $1.occurrences.count } }

@@ -62,6 +62,9 @@ extension Simulation {
     }
     if statusChanged { statusChanges &+= 1 }
     if statusChanged, faults.hasWaitingFaults { resolveWaitingFaults() }
+    if faults.observesCluster, statusChanged || faults.observesEveryStep {
+      observeCluster(after: index, statusChanged: statusChanged)
+    }
     if hasSystem { handleSystemNotifications(of: index) }
   }
 

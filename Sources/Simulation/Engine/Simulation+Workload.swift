@@ -58,6 +58,7 @@ extension Simulation {
   mutating func takeTurn(_ index: Int) {
     guard let workload = plan.workload, now < workload.value.stop, processes[index].state != .down else { return }
     let client = index - workload.value.targets.lowerBound
+    if faults.burstThink != nil { skipToOperationOfBurst(client, workload.value) }
     let number = operations.turns[client] * UInt64(workload.value.targets.count) + UInt64(client)
     operations.turns[client] += 1
     guard workload.value.makes(number) else {
@@ -67,6 +68,19 @@ extension Simulation {
       return
     }
     invoke(number, at: index, workload)
+  }
+
+  /// Advances a closed-loop client to its next read or write, as the burst requires, if there is one nearby.
+  @usableFromInline mutating func skipToOperationOfBurst(_ client: Int, _ workload: Arrivals<P.Requests>) {
+    let needsRead = faults.burst?.isReader(client) == true
+    let maxSkipped = 20
+    for _ in 0..<maxSkipped {
+      let number = operations.turns[client] * UInt64(workload.targets.count) + UInt64(client)
+      let name = workload.source.request(number: number, choices: requestChoices).name
+      let isRead = name == "get" || name == "read"
+      if isRead == needsRead { return }
+      operations.turns[client] += 1
+    }
   }
 
   @inlinable
@@ -101,7 +115,8 @@ extension Simulation {
       response.fold(into: &digest)
       processes[index].digest.fold(digest)
     }
-    if case .think(let pause, _)? = plan.workload?.value.pacing { scheduleTurn(of: index, after: pause) }
+    guard case .think(let pause, _)? = plan.workload?.value.pacing else { return }
+    scheduleTurn(of: index, after: min(pause, faults.burstThink ?? pause))
   }
 
   @inlinable

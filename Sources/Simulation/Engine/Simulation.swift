@@ -90,7 +90,7 @@ import FaultlineTelemetry
     down = ContiguousArray(plan.programs.indices)
     timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
-    faults = FaultTracker(plan.faults)
+    faults = FaultTracker(plan.faults, acceptsRequests: plan.system != nil)
     telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, isCompanion: plan.isCompanion, choices)
     stepContext = StepContext(
       monotonic: .zero, wall: .zero, telemetry: telemetry.isOn, choices: choices, process: Entities(0),

@@ -41,6 +41,8 @@ import FaultlineTelemetry
   package var recordsFaultTimeline = false
   @usableFromInline package var domains = FailureDomains()
   @usableFromInline package var healing = Healing.all
+  /// The time at which faults with an open start end. See `PlannedFault.hasOpenStart`.
+  package var healAt = Instant.never
   /// The clock profile of each host.
   @usableFromInline package var clocks: [ClockProfile]
   /// The run's start date, as an offset from 2000-01-01T00:00:00Z.

@@ -116,7 +116,7 @@ package struct ExpectationParameters {
   static let names =
     words.map(\.name) + maps.map(\.name).filter { name in !words.contains { $0.name == name } } + [
       "measure", "sometimes", "without",
-    ]
+    ] + NodeInvariant.Kind.allCases.map(\.rawValue)
 
   /// Formats an expectation in scenario syntax.
   package static func text(_ expectation: Scenario.Expectation) -> String {
@@ -132,6 +132,7 @@ package struct ExpectationParameters {
     case .available(let grace, let members): return text("available", Self(grace: grace, members: members))
     case .redundancy(let within): return text("redundancy", Self(within: within))
     case .eventually(let check): return text("eventually", Self(check: check))
+    case .invariant(let invariant): return invariant.text
     case .isolation(.without(let anomaly)): return "{without: \(anomaly.name)}"
     case .sometimes(let marks): return "{sometimes: \(CanonicalYAML.list(marks.map(\.name)))}"
     case .measure(let bound):
@@ -193,7 +194,13 @@ extension ScenarioSchema {
     let without = map(
       "Checks that transactions are free of the given isolation anomaly.", required: ["without"],
       [("without", ExpectationParameters.anomaly.schema)])
-    return ["anyOf": .list(words + maps + [without, measure, sometimes])]
+    let invariants = NodeInvariant.Kind.allCases.map {
+      map($0.keys.explanation, required: [$0.rawValue], [($0.rawValue, $0.keys.schema)])
+    }
+    let consensus: SchemaValue = [
+      "const": "consensus", "description": .text(NodeInvariant.Kind.consensus.keys.explanation),
+    ]
+    return ["anyOf": .list(words + [consensus] + maps + invariants + [without, measure, sometimes])]
   }
 
   private static var measure: SchemaValue {

@@ -9,7 +9,10 @@ struct FaultParameters {
   /// Identifies an occurrence of another fault. If set, this fault reuses the random choices of that occurrence.
   var choiceKey: PlannedFault.ChoiceKey?
   var at = Instant.zero
+  /// The time from the start of the previous step; nil if the fault is not a step.
+  var afterPrevious: Nanoseconds?
   var trigger: FaultTrigger?
+  var endTrigger: FaultTrigger?
   var length: Distribution?
   var every = Distribution.constant(.zero)
   var between = Nanoseconds.zero..<Nanoseconds.zero
@@ -27,7 +30,7 @@ struct FaultParameters {
   }
 
   static func once(_ hosts: Hosts = Hosts(nodes: [])) -> Section<Self> {
-    let trigger = FaultTrigger.keys(hosts)
+    let trigger = FaultTrigger.format(hosts)
     return Section("A fault that is injected once.", Self()) {
       common
       Key(
@@ -35,8 +38,13 @@ struct FaultParameters {
       Key(
         "at", \.at, .moment,
         "The start time of the fault, relative to the start of the run. With `when`, the trigger is armed at this time."
-      ).written { $0.trigger == nil || $0.at > .zero }
-      Key("when", \.trigger, trigger.format, trigger.explanation)
+      ).written { $0.afterPrevious == nil && ($0.trigger == nil || $0.at > .zero) }
+      Key(
+        "then", \.afterPrevious, .duration,
+        "Replaces `at`, and makes the fault a step that is due this long after the previous fault in the list began."
+      )
+      Key("when", \.trigger, trigger, "The event that starts the fault.")
+      Key("until", \.endTrigger, trigger, "The event that ends the fault before its duration is over.")
       Key(
         "for", \.length, .length,
         "How long the fault lasts, as a fixed duration or a distribution. By default it lasts until `heal_at`.")
@@ -65,6 +73,18 @@ struct FaultParameters {
       "How long the action lasts, as a duration or a distribution. Not allowed for instantaneous actions.")
     Key(
       "weight", \.weight, .integer(1...1_000_000), "The relative probability of this action. The default is 1.")
+  }
+}
+
+extension FaultParameters {
+  /// Returns the identity and the timing of a fault, without its name and its duration.
+  ///
+  /// - Parameter previous: the scheduled time of the previous fault in the list.
+  init(_ fault: PlannedFault, previous: Instant) {
+    self.init(id: fault.id, choiceKey: fault.choiceKey, at: fault.start)
+    afterPrevious = fault.follows ? fault.start - previous : nil
+    trigger = fault.trigger
+    endTrigger = fault.endTrigger
   }
 }
 

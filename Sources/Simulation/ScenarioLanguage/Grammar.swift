@@ -26,7 +26,7 @@ package enum Grammar {
     roleWords.filter { word in !program.about.roles.contains { $0.word == word } }
   }
   /// The host selector keywords, which are not allowed as node names.
-  package static let selectorWords = roleWords + Selector.words.map(\.key)
+  package static let selectorWords = roleWords + Selector.words.map(\.key) + Selector.State.allCases.map(\.rawValue)
   /// The names that cannot be used for roles: the selector keywords, the prefix `c` of client names, and the
   /// placeholder names `nodes` and `peers`.
   static let reservedRoles = selectorWords + ["c", "nodes", "peers"]

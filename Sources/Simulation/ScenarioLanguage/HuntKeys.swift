@@ -34,6 +34,14 @@ extension HuntPlan {
       "weights", \.weights, .weights, "The relative weights of fault kinds, from 1 to 1000, such as `{power: 20}`."
     )
     .written { !$0.weights.isEmpty }.otherwise("by kind")
+    Key(
+      "vary", \.variedSettings, .variedSettings,
+      "Settings for which each run draws a value from a range or a list, such as `{workload.keys: 1..20}`."
+    ).written { !$0.variedSettings.isEmpty }.otherwise("none").page("how-to/hunt.md#vary-settings")
+    Key(
+      "ignore_signals", \.ignoredSignals, .words("signals"), "The kinds of feedback to switch off, for experiments."
+    )
+    .written { !$0.ignoredSignals.isEmpty }.otherwise("none").page("reference/hunt-strategy.md#feedback")
     Key("odds", \.odds, Odds.keys.format, Odds.keys.explanation)
       .written { $0.odds != Odds() }.page("reference/hunt-strategy.md#probabilities")
   }

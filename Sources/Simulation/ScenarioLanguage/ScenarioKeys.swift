@@ -117,7 +117,7 @@ extension Scenario {
     ).required
     Key(
       "heal_at", \.healAt, .moment,
-      "The time at which faults without `for` end, counted from the start of the run."
+      "The time at which faults without `for` end, counted from the start of the run. Steps end by then too."
     ).otherwise("80 % of the duration")
     Key(
       "heal", \.heals, .word,

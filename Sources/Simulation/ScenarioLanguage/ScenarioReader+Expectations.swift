@@ -79,6 +79,7 @@ extension ScenarioReader {
   private static func expectation(
     _ element: Field, _ program: Scenario.ProgramChoice, workload: Bool
   ) throws(ScenarioError) -> Scenario.Expectation {
+    if let invariant = try NodeInvariant(element, program) { return .invariant(invariant) }
     guard case .map = element.value.content else {
       // A list of all models would hide the other expectations.
       let models = ExpectationParameters.words.filter { $0.expectation.isolationCriterion != nil }.map(\.name)
@@ -115,7 +116,9 @@ extension ScenarioReader {
     }
     let maps = ExpectationParameters.maps
     let names = maps.map(\.name) + ["without", "sometimes", "measure"]
-    let fields = try FieldReader(element.value, name: element.name, keys: names + ["of", "at_most", "at_least"])
+    // The invariants are listed only for the suggestion after a typo.
+    let known = names + NodeInvariant.Kind.allCases.map(\.rawValue) + ["of", "at_most", "at_least"]
+    let fields = try FieldReader(element.value, name: element.name, keys: known)
     let (key, field) = try fields.exactlyOne(of: names)
     if key == "measure" { return .measure(try measure(field, fields, program, workload: workload)) }
     if let bound = fields.optional("at_most") ?? fields.optional("at_least") ?? fields.optional("of") {
@@ -295,7 +298,7 @@ extension Scenario.Expectation {
       workload.name == Register.reported.name || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
     case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .eventually, .noLeaks,
-      .sometimes:
+      .invariant, .sometimes:
       true
     }
   }

@@ -16,7 +16,7 @@ extension ScenarioReader {
       throw ScenarioError(at: FileLocation(file: "<fault>"), "found nothing; expected a fault")
     }
     let field = Field(name: "fault", keyLocation: tree.location, value: tree)
-    return try fault(field, FaultParameters.once(context.hosts), context, position: 1)
+    return try fault(field, FaultParameters.once(context.hosts), context, position: 1, previous: .zero)
   }
 
   /// Reads a fault that a test starts, such as `{crash: db}`. It begins at time zero, and lasts until the test ends it.
@@ -26,7 +26,7 @@ extension ScenarioReader {
     else {
       throw ScenarioError(at: location, "found \(quoted(text)); expected a fault, such as {crash: db}")
     }
-    if let timing = entries.first(where: { ["at", "every", "between", "one_of", "id"].contains($0.key) }) {
+    if let timing = entries.first(where: { ["at", "then", "every", "between", "one_of", "id"].contains($0.key) }) {
       throw ScenarioError(at: timing.location, "a test starts one fault at once; remove '\(timing.key)'")
     }
     try tree.set("at", to: "0s")
@@ -62,7 +62,8 @@ extension ScenarioReader {
     var seen: Set<UInt32> = []
     let single = FaultParameters.once(context.hosts)
     for (index, element) in try (field?.list("a list of faults") ?? []).enumerated() {
-      let fault = try fault(element, single, context, position: index + 1)
+      let previous: Instant? = if case .once(let at, _, _) = faults.last?.schedule { at } else { nil }
+      let fault = try fault(element, single, context, position: index + 1, previous: previous)
       guard seen.insert(fault.id).inserted else {
         throw ScenarioError(
           at: (element.inner("id") ?? element).value.location,
@@ -74,8 +75,10 @@ extension ScenarioReader {
     return faults
   }
 
+  /// - Parameter previous: the scheduled time of the fault that a step would follow; nil if there is no such fault.
   private static func fault(
-    _ element: Field, _ single: Section<FaultParameters>, _ context: FaultContext, position: Int
+    _ element: Field, _ single: Section<FaultParameters>, _ context: FaultContext, position: Int,
+    previous: Instant? = nil
   ) throws(ScenarioError) -> PlannedFault {
     guard case .map(let entries) = element.value.content else {
       throw element.mismatch(expected: "a map such as {at: 10s, for: 5s, crash: leader}")
@@ -83,14 +86,14 @@ extension ScenarioReader {
     // Timed and repeating faults have different keys. If a fault has none of them, the error suggests the keys of both.
     let present = Set(entries.map(\.key))
     let repeats = !present.isDisjoint(with: ["every", "between", "one_of"])
-    guard repeats || !present.isDisjoint(with: ["at", "when"]) else {
+    guard repeats || !present.isDisjoint(with: ["at", "then", "when"]) else {
       let keys =
         single.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
       _ = try FieldReader(element.value, name: element.name, keys: keys)
       throw element.error(
         "this fault has no start time; expected 'at', 'when', or 'every' with 'between' and 'one_of'")
     }
-    if repeats, let at = entries.first(where: { $0.key == "at" || $0.key == "when" }) {
+    if repeats, let at = entries.first(where: { ["at", "then", "when"].contains($0.key) }) {
       throw ScenarioError(
         at: at.location,
         "\(element.name): '\(at.key)' is for one-time faults and 'every' is for repeating faults; use only one of them"
@@ -100,20 +103,63 @@ extension ScenarioReader {
       element.value, name: element.name,
       keys: repeats
         ? FaultParameters.repeating.names : single.names + Grammar.actions + Grammar.modes.map(\.mode))
-    if let field = fields.optional("when") { try context.requireRealPrograms(field) }
     var terms = try (repeats ? FaultParameters.repeating : single).read(fields)
+    if let delay = terms.afterPrevious {
+      let (_, field) = try fields.exactlyOne(of: ["then", "at"])
+      guard let previous else { throw field.keyError("a step must follow a one-time fault; use 'at' here") }
+      terms.at = previous + delay
+    }
+    try checkTriggers(terms, fields, context)
     let schedule = repeats ? try repeating(terms, fields, context) : try once(terms, fields, context)
-    if terms.trigger?.nodes.isEmpty == true, case .once(_, _, let action) = schedule {
+    if let trigger = terms.trigger, trigger.event.isInProcess, trigger.nodes.isEmpty, trigger.selector == nil,
+      case .once(_, _, let action) = schedule
+    {
       let all = context.hosts.nodes.indices.map { NodeID(UInt32($0)) }
       let named = all.filter((action.sides.first ?? []).contains)
       terms.trigger?.nodes = named.isEmpty ? all : named
     }
-    let name = terms.name ?? context.hosts.name(schedule, at: terms.trigger)
-    var fault = PlannedFault(
-      id: terms.id ?? UInt32(position), name: name, schedule: schedule, trigger: terms.trigger)
+    var fault = PlannedFault(id: terms.id ?? UInt32(position), name: "", schedule: schedule, trigger: terms.trigger)
+    fault.endTrigger = terms.endTrigger
+    fault.follows = terms.afterPrevious != nil
+    fault.name = terms.name ?? context.hosts.defaultName(of: fault)
+    try checkSelectors(of: fault, element)
     fault.choiceKey = terms.choiceKey
     if let length = terms.length, length != .constant(length.limit) { fault.length = length }
     return fault
+  }
+
+  private static func checkTriggers(_ terms: FaultParameters, _ fields: FieldReader, _ context: FaultContext)
+    throws(ScenarioError)
+  {
+    if terms.trigger?.event.isInProcess == true { try context.requireRealPrograms(fields.required("when")) }
+    if terms.trigger?.event == .cluster(.nextStep) {
+      throw try fields.required("when").error(
+        "a fault cannot wait for the step after it; use 'next_step' in 'until'")
+    }
+    guard let end = terms.endTrigger else { return }
+    let field = try fields.required("until")
+    if end.event.isInProcess { try context.requireRealPrograms(field) }
+    if end.event == .cluster(.recovered) {
+      throw field.error("a cluster recovers only after all faults have ended; expected another event")
+    }
+    if let timeout = field.inner("within") {
+      throw timeout.keyError("the fault's duration limits the wait; use 'for'")
+    }
+  }
+
+  /// Rejects the selectors that can never find a target in this fault.
+  private static func checkSelectors(of fault: PlannedFault, _ element: Field) throws(ScenarioError) {
+    let selectors = fault.actions.flatMap(\.selectors) + [fault.endTrigger?.selector].compactMap(\.self)
+    if fault.trigger?.selector == .state(.eventNode) {
+      throw element.error("'event_node' is known only after the event; expected other nodes in 'when'")
+    }
+    if selectors.contains(.state(.eventNode)), fault.trigger?.event ?? .cluster(.recovered) == .cluster(.recovered)
+    {
+      throw element.error("'event_node' needs an event that occurs on a node; add a 'when' such as 'elected'")
+    }
+    if (selectors + [fault.trigger?.selector]).contains(.state(.previousTarget)), !fault.follows {
+      throw element.error("'previous_target' needs a previous step; use 'then' instead of 'at'")
+    }
   }
 
   /// Rejects faults that could begin at `heal_at` or later, for scenarios with `heal: core`.
@@ -140,17 +186,26 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> PlannedFault.Schedule {
     let span = context.span
     let end = Instant.zero + span.duration
-    let atField = try fields.required(fields.optional("at") == nil ? "when" : "at")
+    let atField = try fields.required(["at", "then"].first { fields.optional($0) != nil } ?? "when")
     guard terms.at < end else {
       throw atField.mismatch(expected: "a time before the end of the run, at \(Units.text(span.duration))")
     }
     let (action, field) = try action(fields, context)
+    if let until = fields.optional("until"), action.isInstant || (action.fault as? any Action)?.lasts == false {
+      throw until.keyError("'\(action.kind)' ends by itself; expected no 'until'")
+    }
     if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
-    if terms.trigger != nil, terms.length == nil {
+    if terms.trigger?.event.isInProcess == true, terms.afterPrevious == nil, terms.length == nil {
       throw try fields.required("when").keyError("the fault has no duration; 'when' requires 'for'")
     }
     if terms.trigger == nil, action.fault is HoldThread {
       throw field.keyError("this fault stops the thread that reaches a trigger; add a 'when' key")
+    }
+    if let trigger = terms.trigger, action.fault is HoldThread, !trigger.event.isInProcess || trigger.delay > .zero
+    {
+      throw try fields.required("when").error(
+        "'hold_thread' stops the thread that reaches the trigger; expected a system call, a line or a function, "
+          + "without a delay")
     }
     guard terms.length != nil || terms.at < span.healAt else {
       throw atField.mismatch(

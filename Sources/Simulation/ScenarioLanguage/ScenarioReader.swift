@@ -162,6 +162,7 @@ package enum ScenarioReader {
   {
     for (fault, field) in zip(faults, try list.list("a list of faults")) {
       if let trigger = fault.trigger { try processes.check(trigger, field.inner("when") ?? field) }
+      if let trigger = fault.endTrigger { try processes.check(trigger, field.inner("until") ?? field) }
     }
     let impossible = ["pause", "power", "wipe", "clock", "disk", "damage", "hold_thread", "io_error"]
     guard processes.isRealTime, let fault = faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) })

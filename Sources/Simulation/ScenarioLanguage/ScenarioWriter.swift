@@ -46,12 +46,13 @@ package enum ScenarioWriter {
 }
 
 extension ScenarioWriter {
-  /// Serializes a one-time fault without its name, in the form that `ScenarioReader.fault` reads.
+  /// Serializes a one-time fault without its name, in the form that `ScenarioReader.fault` reads. The `then` of a
+  /// step counts from time zero.
   package static func text(of fault: PlannedFault, _ context: FaultContext) -> String {
     guard case .once(let at, let until, let action) = fault.schedule else {
       preconditionFailure("only one-time faults have a single line")
     }
-    var terms = FaultParameters(id: fault.id, choiceKey: fault.choiceKey, at: at, trigger: fault.trigger)
+    var terms = FaultParameters(fault, previous: .zero)
     terms.length = until > at ? .constant(until - at) : nil
     return CanonicalYAML.map(FaultParameters.once(context.hosts).write(terms) + action.fault.written(context))
   }
@@ -158,11 +159,10 @@ private struct Lines {
     let context = FaultContext(hosts: hosts)
     let once = FaultParameters.once(hosts)
     for (position, fault) in faults.enumerated() {
-      var terms = FaultParameters(
-        id: fault.id, name: fault.name, choiceKey: fault.choiceKey, trigger: fault.trigger)
+      var terms = FaultParameters(fault, previous: position == 0 ? .zero : faults[position - 1].start)
+      terms.name = fault.name
       switch fault.schedule {
       case .once(let at, let until, let action):
-        terms.at = at
         terms.length = fault.length ?? (until > at ? .constant(until - at) : nil)
         let action = action.fault.written(context)
         guard isBrief else {
@@ -171,9 +171,11 @@ private struct Lines {
         }
         // The brief form is one line that starts with the time and omits default values.
         if fault.id == UInt32(position + 1) { terms.id = nil }
-        if fault.name == hosts.name(fault.schedule, at: fault.trigger) { terms.name = nil }
+        if fault.name == hosts.defaultName(of: fault) { terms.name = nil }
         let pairs = once.write(terms)
-        let isTime = { (pair: (key: String, value: String)) in ["at", "when", "for"].contains(pair.key) }
+        let isTime = { (pair: (key: String, value: String)) in
+          ["at", "then", "when", "until", "for"].contains(pair.key)
+        }
         let shown = action.filter { !($0.key == "hold" && $0.value == "false") }
         item(CanonicalYAML.map(pairs.filter(isTime) + shown + pairs.filter { !isTime($0) }), level: 1)
       case .repeating(let nemesis):

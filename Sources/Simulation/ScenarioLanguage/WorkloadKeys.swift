@@ -171,7 +171,7 @@ extension Scenario.WorkloadPlan {
     guard field.inner("final_reads") == nil else { return }
     let lastFault = scenario.faults.reduce(Instant.zero) { quietFrom, fault in
       switch fault.schedule {
-      case .once(_, let until, _): max(quietFrom, until)
+      case .once(_, let until, _): max(quietFrom, fault.hasOpenStart ? scenario.healAt : until)
       case .repeating(let nemesis): max(quietFrom, nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero))
       }
     }

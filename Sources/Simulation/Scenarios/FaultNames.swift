@@ -5,10 +5,9 @@ import FaultlinePrimitives
 /// Human-readable fault names for reports, such as `partition leader→others at 10s`.
 extension Hosts {
   /// Returns the default name of a fault, truncated to 200 characters (the limit for names in scenarios).
-  package func name(_ schedule: PlannedFault.Schedule, at trigger: FaultTrigger? = nil) -> String {
-    switch schedule {
-    case .once(let at, _, let action):
-      shortened("\(action.fault.name(self)) \(beginning(at: trigger, from: at))")
+  package func defaultName(of fault: PlannedFault) -> String {
+    switch fault.schedule {
+    case .once(_, _, let action): shortened(action.fault.name(self) + beginning(of: fault))
     case .repeating(let nemesis):
       shortened(
         alternatives(
@@ -18,9 +17,12 @@ extension Hosts {
     }
   }
 
-  private func beginning(at trigger: FaultTrigger?, from time: Instant) -> String {
-    guard let trigger else { return "at \(Units.text(time - .zero))" }
-    return trigger.describe(name(of:)) + (time == .zero ? "" : " from \(Units.text(time - .zero))")
+  private func beginning(of fault: PlannedFault) -> String {
+    let time = Units.text(fault.start - .zero)
+    guard let trigger = fault.trigger else { return fault.follows ? "" : " at \(time)" }
+    let selected = trigger.selector.map { " on \(name($0))" } ?? ""
+    return " " + trigger.describe(name(of:)) + selected
+      + (fault.start == .zero || fault.follows ? "" : " from \(time)")
   }
 
   fileprivate func shortened(_ name: String) -> String {
@@ -46,6 +48,6 @@ extension Scenario {
   /// Resets every fault to its default name.
   package mutating func nameFaults() {
     let hosts = hosts
-    for (index, fault) in faults.enumerated() { faults[index].name = hosts.name(fault.schedule, at: fault.trigger) }
+    for (index, fault) in faults.enumerated() { faults[index].name = hosts.defaultName(of: fault) }
   }
 }

@@ -16,6 +16,9 @@ package struct HuntPlan: Hashable, Sendable {
   package var longestOutage = Nanoseconds.seconds(300)
   /// Custom faults defined by the scenario, which a hunt injects alongside its built-in faults.
   package var actions: [PlannedFault.Branch] = []
+  package var variedSettings: [VariedSetting] = []
+  /// The kinds of feedback that the hunt does not use, for experiments.
+  package var ignoredSignals: [HuntSignal] = []
   package var odds = Odds()
   /// The weights that replace `HuntTraits.weight`.
   package var weights: [HuntKind: Int] = [:]
@@ -26,6 +29,22 @@ package struct HuntPlan: Hashable, Sendable {
   package func allows(_ kind: HuntKind) -> Bool {
     (!kind.type.isDestructive || added.contains(kind)) && !removed.contains(kind)
   }
+}
+
+/// A kind of feedback from earlier runs that guides a hunt.
+package enum HuntSignal: String, CaseIterable, Codable, Sendable {
+  case call, line, function, progress
+  /// A node sends a message while it has unsynced disk changes.
+  case unsynced
+  /// A rare event, together with the order of magnitude of how often it occurred. The times at which it occurred
+  /// are not recorded.
+  case mark
+  /// A step of a remediation, together with the kinds of the faults that are active.
+  case remediation
+  /// A change of a node's role, term, snapshot or members, together with how its values relate to those of the others.
+  case state
+  /// How often the events for which steps waited have occurred.
+  case aim
 }
 
 /// Marks a scenario as the reproduction of a finding.

@@ -40,6 +40,10 @@ package struct ProcessObservation: Hashable, Sendable {
     case function(String)
     /// The program satisfied an assertion or reported progress toward one. A higher score means more progress.
     case progress(String, score: Double)
+    /// A value such as the term or role has changed. `situation` describes the node relative to the others.
+    case state(changed: String, situation: String)
+    /// The node has become the leader, or is no longer the leader.
+    case leads(Bool)
   }
 
   package let event: Event
@@ -134,9 +138,13 @@ package struct ProcessReport: Sendable {
   /// `TelemetryPlan.knownBehaviors` is set.
   package var observations: [ProcessObservation] = []
   package var files: [ProgramFile] = []
+  /// The names of the values that the nodes have reported.
+  package var valueNames: Set<String> = []
   /// The assertions that the programs must reach, each with the number of times it was satisfied.
   package var properties: [MarkCount] = []
   package var health: [HealthRecord] = []
+  /// The result of each expectation about node values.
+  package var invariants: [NodeInvariant: Finding] = [:]
   /// The calls between hosts in chronological order, and what they show; empty unless the scenario has services.
   package var calls: [ServiceCall] = []
   package var dependencies: [Dependency] = []

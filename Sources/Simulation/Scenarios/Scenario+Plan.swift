@@ -13,7 +13,7 @@ extension Scenario {
     var plan = SimulationPlan(
       seed: seed, programs: programs, nodes: nodes,
       names: processNames, network: network, disks: disks.profiles(programs.count),
-      clocks: clocks.profiles(programs.count), faults: faults,
+      clocks: clocks.profiles(programs.count), faults: faults.relinked,
       workload: workload, restartAfter: cluster.restartAfter, shufflesTies: ties == .seeded,
       duration: duration, telemetry: telemetry)
     plan.services = cluster.program.about.services.count
@@ -24,6 +24,7 @@ extension Scenario {
     plan.recordsFaultTimeline = evaluatesGroup
     plan.stopsAtViolation = onViolation == .stop
     plan.healing = heals == .core ? .core(at: healAt) : .all
+    plan.healAt = healAt
     plan.domains = FailureDomains(
       zones: cluster.zones.map(\.hosts), racks: cluster.racks.map(\.hosts))
     plan.schedule = self.schedule.plan(seed: seed)

@@ -265,6 +265,7 @@ package struct Scenario: Hashable, Sendable {
     case eventually(EventualCheck)
     /// The connections, descriptors and threads of a real program must not grow with each fault.
     case noLeaks
+    case invariant(NodeInvariant)
     /// Each listed rare event occurs in at least one run of a sweep. Not checked for single runs.
     case sometimes([Mark])
 

@@ -94,13 +94,17 @@ struct HuntRunTests {
   @Test("The recovery timeout starts after the latest possible arrival of a delayed message", .slow)
   func delays() throws {
     for run in try runs(("hunt.without", "[partition, link, slow, crash, power, disk, clock]")) {
-      let delays = run.faults.compactMap { fault -> (times: Range<Instant>, added: Nanoseconds)? in
+      // An episode that waits for the recovery cannot overlap the earlier ones, whatever its scheduled times are.
+      var episode = 0
+      let delays = run.faults.compactMap { fault -> (episode: Int, times: Range<Instant>, added: Nanoseconds)? in
+        if fault.trigger?.event == .cluster(.recovered) { episode += 1 }
         guard case .once(let at, let until, let action) = fault.schedule else { return nil }
-        return (action.fault as? AddedLatency).map { (at..<until, $0.added) }
+        return (action.fault as? AddedLatency).map { (episode, at..<until, $0.added) }
       }
       for case .recovers(let bound, _) in run.expectations {
-        for (times, _) in delays {
-          let sum = delays.filter { $0.times.contains(times.lowerBound) }.reduce(.zero) { $0 + $1.added }
+        for (episode, times, _) in delays {
+          let overlapping = delays.filter { $0.episode == episode && $0.times.contains(times.lowerBound) }
+          let sum = overlapping.reduce(.zero) { $0 + $1.added }
           #expect(bound >= sum + .seconds(2))
         }
       }

@@ -16,6 +16,8 @@ package struct RunFeedback: Codable, Sendable {
   /// The behaviors that no earlier run at this sweep point showed.
   package fileprivate(set) var behaviors: [UInt64] = []
   var sites: [Site]
+  /// Nil in the records of earlier versions.
+  var steps: StepFeedback?
 
   /// Whether the run belongs in the corpus, because it has sites to explore.
   package var hasSites: Bool { sites.contains { !$0.moments.isEmpty } }
@@ -29,14 +31,15 @@ package struct RunFeedback: Codable, Sendable {
     let features = FeatureExtractor(result, of: trial, at: point, known: known)
     sites = features.sites
     timeout = features.reactionTime(at: point).map(CodableDuration.init)
+    steps = StepFeedback(result, of: trial, at: point)
     // Skip late occurrences: a fault needs time to take effect, and a run that diverges after a failure would only
     // fail again.
-    let end = min(
-      point.window.upperBound, result.failedAt.map { $0 - result.recording.readyAt } ?? point.window.upperBound)
+    let windowEnd = point.window(of: trial.setup).upperBound
+    let end = min(windowEnd, result.failedAt.map { $0 - result.recording.readyAt } ?? windowEnd)
     for index in sites.indices {
       let usable = sites[index].moments.filter { $0.at >= .zero && $0.at < end }
       // A behavior seen only at first startup must stay novel for restarts, where a fault can target it.
-      if usable.isEmpty, [.call, .line, .unsynced, .remediation].contains(sites[index].kind) {
+      if usable.isEmpty, [.call, .line, .unsynced, .remediation, .state].contains(sites[index].kind) {
         sites[index].behavior &+= 1
       }
       sites[index].moments = usable.count <= 4 ? usable : (0..<4).map { usable[$0 * usable.count / 4] }

@@ -1,18 +1,10 @@
 import FaultlineEngine
 import FaultlinePrimitives
+import FaultlineScenarios
 
 /// A program behavior and its occurrences in one run. A hunt targets faults at these occurrences.
 struct Site: Codable, Sendable {
-  enum Kind: String, Codable, CaseIterable {
-    case call, line, function, progress
-    /// A node sends a message while it has unsynced disk changes.
-    case unsynced
-    /// A rare event, together with the order of magnitude of how often it occurred. The times at which it occurred
-    /// are not recorded.
-    case mark
-    /// A step of a remediation, together with the kinds of the faults that are active.
-    case remediation
-  }
+  typealias Kind = HuntSignal
 
   struct Moment: Codable, Sendable {
     /// The index of the node on which the behavior occurred; nil if it is not specific to one node.
@@ -54,9 +46,9 @@ extension Site.Kind {
     switch self {
     case .progress: 32
     case .unsynced: 16
-    case .call: 4
+    case .call, .state: 4
     case .line: 2
-    case .function, .mark, .remediation: 1
+    case .function, .mark, .remediation, .aim: 1
     }
   }
 }

@@ -17,6 +17,11 @@ struct NearbyMutator {
     // The environment also selects the minority that faults may target.
     guard !point.plan.targetsMinority, let start = trial.faults.map(\.begins).min() else { return trial }
     if trial.setup.environment != nil, draws.happens(.nearbyEnvironment) { trial.setup.environment = draws.word() }
+    // Steps adapt to the run by themselves.
+    if trial.setup.stepsEnd != nil {
+      trial.faults = trial.faults.map(varied)
+      return point.fitted(trial)
+    }
     let end = trial.faults.map(\.ends).max() ?? start
     let room = max(.zero, point.window.upperBound - end)
     // A fault of the first start must stay there.

@@ -1,7 +1,7 @@
 import FaultlineEngine
 import FaultlinePrimitives
 
-/// Generates schedules from nothing: a pattern, or random faults.
+/// Generates schedules from nothing: episodes, a healing pattern, or random faults.
 struct RandomFaults {
   let schedule: ScheduleBuilder
   private var draws: Draws { schedule.draws }
@@ -12,18 +12,26 @@ struct RandomFaults {
     if !healing.isEmpty, draws.happens(point.group?.loop == nil ? .healingPattern : .healingPatternWithLoop) {
       return HealingFaults(schedule).add(draws.one(of: healing), isLong: false)
     }
-    let patterns = point.patterns
-    if !patterns.isEmpty, draws.happens(point.isReal || point.plan.targetsMinority ? .pattern : .patternInDenseHunt)
-    {
-      let pattern = patterns[draws.index(weighted: patterns.map { $0.weight(at: point) })]
+    let openings = point.openings
+    if !openings.isEmpty, draws.happens(episodeChance) {
+      guard
+        !point.canComposeEpisodes
+          || draws.happens(schedule.hasLeader ? .opening : .openingWithoutLeader)
+      else { return EpisodeChain(schedule: schedule).generate() }
+      let opening = openings[draws.index(weighted: openings.map { $0.weight(at: point) })]
       let isLong =
-        point.isReal && draws.happens(schedule.timeout == nil ? .longPattern : .longPatternDespiteTimeout)
-      return PatternFaults(schedule: schedule).repeatPattern(pattern, isLong: isLong)
+        point.isReal && draws.happens(schedule.timeout == nil ? .longOpening : .longOpeningDespiteTimeout)
+      return OpeningSteps(schedule: schedule).repeatEpisode(opening, isLong: isLong)
     }
     fill(schedule.window)
     crashInFirstStart()
     addLongOutage()
     if draws.happens(.workloadChanges) { schedule.changeWorkload() }
+  }
+
+  private var episodeChance: Chance {
+    guard point.isReal || point.plan.targetsMinority else { return .episodesInDenseHunt }
+    return schedule.hasLeader ? .episodes : .episodesWithoutLeader
   }
 
   /// Adds random faults within `period`. Their number is roughly the length of the period divided by the time scale.

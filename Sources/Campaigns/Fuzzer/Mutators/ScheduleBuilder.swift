@@ -19,8 +19,7 @@ final class ScheduleBuilder {
   let point: HuntPoint
   let draws: Draws
   var trial: HuntTrial
-  /// The system calls that earlier runs have made.
-  let knownCalls: [Knowledge.Call]
+  let knowledge: Knowledge
   private var source: FaultSource
   private(set) var sources: [Source] = []
   /// The program timeout from which `timeScale` is derived, if any.
@@ -29,7 +28,7 @@ final class ScheduleBuilder {
   private let maxClockSteps: Int
 
   var faults: [ScheduledFault] { trial.faults }
-  var window: Range<Nanoseconds> { point.window }
+  var window: Range<Nanoseconds> { point.window(of: trial.setup) }
   var span: Nanoseconds { point.span }
   var victims: [NodeID] { source.victims }
   var timeScale: Nanoseconds { source.timeScale }
@@ -37,6 +36,8 @@ final class ScheduleBuilder {
   var hasRoom: Bool { faults.count < (point.isReal ? 32 : 200) }
   /// Whether faults may target the leader repeatedly, which could affect more than a minority of the nodes.
   var canTargetLeaderRepeatedly: Bool { point.leader != nil && !point.plan.targetsMinority }
+  /// Whether the cluster elects a leader that faults can target.
+  var hasLeader: Bool { canTargetLeaderRepeatedly && !point.space.isSingleNode }
 
   /// The generator context, with the clock error that the faults so far have left.
   var faultSource: FaultSource {
@@ -53,12 +54,12 @@ final class ScheduleBuilder {
     self.point = point
     self.draws = draws
     trial = HuntTrial(setup: setup)
-    knownCalls = knowledge.calls
+    self.knowledge = knowledge
     let own = Draws(seed: setup.environment ?? 0, stream: 1, odds: point.plan.odds)
     let usefulSteps = point.plan.clockError.count * 30 / point.span.count
     maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
     source = point.faultSource(victims: Self.victims(at: point, own), dependencies: dependencies, draws)
-    source.writtenFiles = knownCalls.compactMap { call in
+    source.writtenFiles = knowledge.calls.compactMap { call in
       call.trigger.event == .after([.write]) ? call.trigger.path.map { ($0, call.count) } : nil
     }
     // Real programs need fault-free periods in which clients can observe the damage.
@@ -228,8 +229,8 @@ final class ScheduleBuilder {
 
   /// Returns a random system call trigger. A fault with a fixed time cannot occur between two consecutive calls.
   private func drawTrigger(on node: NodeID, losesPower: Bool) -> FaultTrigger {
-    if !knownCalls.isEmpty, draws.happens(.knownTrigger) {
-      return draws.one(of: knownCalls).trigger.on(node, nth: draws.one(of: [1, 1, 1, 2]))
+    if !knowledge.calls.isEmpty, draws.happens(.knownTrigger) {
+      return draws.one(of: knowledge.calls).trigger.on(node, nth: draws.one(of: [1, 1, 1, 2]))
     }
     let events: [FaultTrigger.Event] = [
       .before([.sync]), .after([.sync]), .after([.write]), .after([.rename]), .after([.send]),

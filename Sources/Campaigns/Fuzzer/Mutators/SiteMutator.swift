@@ -17,6 +17,13 @@ struct SiteMutator {
     schedule.trial.faults = parent.faults.filter { $0.begins <= moment.at }.sorted { $0.begins < $1.begins }
     schedule.trial.setup.clientsStop = parent.setup.clientsStop.flatMap { $0 <= moment.at ? $0 : nil }
     if let nodes = moment.participants { return HealingFaults(schedule).interrupt(nodes, at: moment.at) }
+    if site.kind == .state, point.canComposeEpisodes, let node = moment.node, schedule.victims.contains(node),
+      let trigger = site.trigger
+    {
+      return EpisodeChain(schedule: schedule).react(to: trigger.on(node, nth: 1), at: moment.at)
+    }
+    // The later episodes of the parent are gone, so the run need not be as long.
+    schedule.trial.setup.stepsEnd = parent.setup.stepsEnd.map { min($0, moment.at + span / 2) }
     let kinds = targetedKinds.filter { point.kinds.contains($0) && ($0 != .partition || !point.space.isSingleNode) }
     // Add randomness, because runs in progress are not yet counted in `tries`.
     let turn = draws.happens(.randomMutation) ? draws.below(kinds.count + 2) : tries % (kinds.count + 2)
@@ -45,7 +52,7 @@ struct SiteMutator {
     case .unsynced: Array(repeating: .power, count: 8)
     case .line: [.pause, .crash, .partition, .power]
     case .function: [.holdThread, .crash, .holdThread]
-    case .progress, .mark, .remediation: []
+    case .progress, .mark, .remediation, .state, .aim: []
     }
   }
 
@@ -58,7 +65,7 @@ struct SiteMutator {
   private func changeRecentFault(before time: Nanoseconds) {
     let index = schedule.faults.count - draws.logarithmic(1...min(3, schedule.faults.count))
     var fault = schedule.faults[index]
-    guard fault.length > .zero else { return }
+    guard fault.length > .zero, !fault.action.selectors.contains(.state(.previousTarget)) else { return }
     // Custom actions keep their configured durations, because the program need not tolerate others.
     if let action = point.action(of: fault) { return schedule.add(action, at: max(time, fault.ends)) }
     if draws.happens(site.kind == .progress ? .repeatsFaultOnProgress : .repeatsFault) {

@@ -6,7 +6,7 @@ import FaultlineWorkloads
 
 /// A workload mutation that makes stale reads more likely to be observed.
 ///
-/// Mutations never add keys, functions or clients, because the program under test might not support them.
+/// Mutations never add keys or functions, because the program under test might not support them.
 package enum WorkloadChange: String, Codable, CaseIterable, Sendable {
   /// Uses a single key, so that each read follows a write to the same key.
   case oneKey = "one_key"
@@ -16,6 +16,10 @@ package enum WorkloadChange: String, Codable, CaseIterable, Sendable {
   /// Reduces the client timeout to one fifth, so that clients are not all blocked during a brief period with two
   /// leaders.
   case shortTimeout = "short_timeout"
+  /// Triples the number of real clients and their think time, so that some are left when others wait for a failed node.
+  case moreClients = "more_clients"
+
+  private static let maxClientsToTriple = 5
 
   func isPossible(at point: HuntPoint) -> Bool {
     guard let register = point.baseline.workload?.operations.base as? Register, register.isGenerated else {
@@ -27,6 +31,7 @@ package enum WorkloadChange: String, Codable, CaseIterable, Sendable {
     // A list or a set would grow larger than any in the scenario.
     case .oneKey: !functions.contains(.append) && !functions.contains(.add)
     case .fewerWrites: true
+    case .moreClients: point.space.allowsBursts && point.baseline.workload?.clients ?? 0 <= Self.maxClientsToTriple
     // Simulated clients already have a per-attempt timeout, and a timed-out operation counts toward an outage.
     case .shortTimeout: point.isReal && !point.limitsOutages
     }
@@ -36,6 +41,11 @@ package enum WorkloadChange: String, Codable, CaseIterable, Sendable {
     guard var workload = scenario.workload, let old = workload.operations.base as? Register else { return }
     switch self {
     case .oneKey: workload.operations.base = Register(old.name, weights: old.weights, keys: .uniform(count: 1))
+    case .moreClients:
+      workload.clients *= 3
+      if case .think(let time, let inFlight) = workload.pacing {
+        workload.pacing = .think(time * 3, inFlight: inFlight)
+      }
     case .fewerWrites:
       // Round up so that no operation type disappears.
       var weights = old.weights.map { ($0 + 2) / 3 }
@@ -55,7 +65,8 @@ package enum WorkloadChange: String, Codable, CaseIterable, Sendable {
 extension ScheduleBuilder {
   /// Chooses random changes to the workload of this run.
   func changeWorkload(except excluded: WorkloadChange? = nil) {
-    let changes = point.workloadChanges.filter { $0 != excluded && draws.happens(.eachWorkloadChange) }
-    trial.setup.workloadChanges = changes
+    trial.setup.workloadChanges = point.workloadChanges.filter {
+      $0 != excluded && draws.happens($0 == .moreClients ? .moreClients : .eachWorkloadChange)
+    }
   }
 }

@@ -207,11 +207,13 @@ HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descr
     note_shared_mapping(self, &file, protection);
     return NATIVE;
   }
-  if (!has_random_instructions(self, &file) && !machine->interest.functions) return NATIVE;
+  bool is_probed = protection & PROT_EXEC && self->process->probes.covers_libraries;
+  if (!has_random_instructions(self, &file) && !machine->interest.functions && !is_probed) return NATIVE;
   int64_t start = perform(self);
   if (start < 0 || !S_ISREG(file.status.st_mode)) return start;
   patch_mapping(self, &file, start, offset, size);
   set_breakpoints(self, file.copy, start, offset, size);
+  if (is_probed) set_library_probes(self, file.copy, start, offset, size);
   return start;
 }
 

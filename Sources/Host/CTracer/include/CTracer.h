@@ -200,6 +200,16 @@ typedef struct {
   unsigned char original;
 } vt_probe;
 
+/// The probes of one file, sorted by address. They must outlive the machine.
+typedef struct {
+  const vt_probe *all;
+  size_t count;
+  /// The address of the file's code minus its offset in the file.
+  uint64_t code_shift;
+  /// Whether the file is of interest, even if it has no probes.
+  bool is_covered;
+} vt_probes;
+
 /// A snapshot of a stopped thread.
 typedef struct {
   /// The process and thread IDs on the host, and the IDs that programs see.
@@ -229,9 +239,8 @@ typedef struct {
   size_t (*find_functions)(void *context, const char *path, vt_function *functions, size_t count);
   /// Called when a signal such as SIGSEGV terminates the thread's process, while its memory is still readable.
   void (*on_crash)(void *context, const vt_thread *, int signal);
-  /// Provides the coverage probes for an executable and returns their count. They must be sorted by address and
-  /// outlive the machine.
-  size_t (*find_probes)(void *context, const char *path, const vt_probe **);
+  /// Provides the coverage probes for an executable or a shared library.
+  vt_probes (*find_probes)(void *context, const char *path);
   void (*on_probe)(void *context, const vt_probe *);
 } vt_observer;
 

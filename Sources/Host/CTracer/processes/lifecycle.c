@@ -100,7 +100,7 @@ void prepare_image(thread *self) {
   note_started_files(self);
   self->credentials.keeps_privileges = false;
   process->breakpoints.count = process->goroutine = 0;
-  process->probes = (probe_table){0};
+  process->probes = (probe_tables){0};
   reset_monitor(process);
   pointer vdso = read_auxiliary_vector(self);
 

@@ -100,7 +100,7 @@ struct process {
   int nice, created_timers, exit_code;
   /// The breakpoints installed in the process; see triggers.c.
   buffer breakpoints;
-  probe_table probes;
+  probe_tables probes;
   /// The goroutine suspended by `vt_hold`, or 0 if there is none. Stays set until the goroutine resumes.
   pointer goroutine;
   bool holds_goroutine;

@@ -25,10 +25,15 @@ struct MetricSelector: Hashable, Sendable {
   /// Returns the sum of the matching series in the lines of a scrape; nil if there is none.
   func value(in lines: [ArraySlice<UInt8>]) -> Double? {
     let prefix = Array(name.utf8)
-    let required = example?.labelPairs ?? []
     // A server exports thousands of series, so only the lines with the right prefix are parsed.
-    let values = lines.filter { $0.starts(with: prefix) }.compactMap(Scrape.Sample.init)
-      .filter { $0.name == name && $0.value.isFinite && required.allSatisfy($0.labelPairs.contains) }.map(\.value)
+    return value(in: lines.filter { $0.starts(with: prefix) }.compactMap(Scrape.Sample.init))
+  }
+
+  func value(in samples: [Scrape.Sample]) -> Double? {
+    let required = example?.labelPairs ?? []
+    let values = samples.filter {
+      $0.name == name && $0.value.isFinite && required.allSatisfy($0.labelPairs.contains)
+    }.map(\.value)
     return values.isEmpty ? nil : values.reduce(0, +)
   }
 }

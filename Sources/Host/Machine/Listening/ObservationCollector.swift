@@ -41,6 +41,11 @@ struct ObservationCollector {
           "\(host.name) violated " + host.secrets.sanitized("“\(property)”\(detail)"))
       }
     }
+    for event in stepObservations.values {
+      for violation in host.configuration.monitor.observe(event, on: host.index, named: host.name, at: now) {
+        report.violate(violation.invariant, on: host.index, at: now, violation.detail)
+      }
+    }
     if firstParseError == nil, let first = parseErrors.first {
       firstParseError = "at \(HumanFormat.moment(now.nanoseconds)), \(host.name) \(host.secrets.sanitized(first))"
     }

@@ -61,6 +61,7 @@ final class Scraper: HostTask {
 
   private func finish(_ samples: [Scrape.Sample], on host: MachineHost) {
     end(on: host)
+    host.takeValues(in: samples)
     let job = settings.job ?? Hosts.role(of: host.name)
     host.stepObservations.scrapes.append(
       Scrape(job: job, interval: settings.interval, age: host.clock - startedAt, samples: samples))

@@ -123,6 +123,7 @@ final class RunPhases {
       guard verifier?.verify(&simulation, context) ?? true else { return nil }
       guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
       guard areLeaksDecided(at: simulation.now, context) else { return nil }
+      guard !ledger.report.failures.isEmpty || haveNodesCaughtUp(at: simulation.now, context) else { return nil }
       completeReport(context)
       for node in hosts.indices where lifecycle.isExcused(node) { simulation.markAbsent(node) }
       return .complete
@@ -184,7 +185,8 @@ final class RunPhases {
       guard let server = host.role as? ServerNode else { continue }
       // A readiness command may test for a role that a failover changes, so a client's probe is the better check.
       let isProbed = ledger[.server(host.name)].hasWorked && !(scenario.workload?.operations.base is TestRuns)
-      let needsReadiness = verifier == nil || !isProbed && host.program.leader == nil
+      let needsReadiness =
+        verifier == nil || !isProbed && host.program.leader == nil && host.values.latest[ValueName.role] == nil
       if server.repeatChecks(includingReadiness: needsReadiness) { simulation.wake(host.index) }
     }
   }
@@ -267,6 +269,11 @@ final class RunPhases {
     ledger.report.leaks = report
     return report.leaks.isEmpty || !scenario.expectations.contains(.noLeaks) || !ledger.report.failures.isEmpty
       || context.schedule.isOver(at: now)
+  }
+
+  private func haveNodesCaughtUp(at now: Instant, _ context: SettleContext) -> Bool {
+    let nodes = context.nodes.filter { !lifecycle.isExcused($0) }
+    return hosts[0].configuration.monitor.haveNodesCaughtUp(nodes, at: now, limit: context.schedule.limit)
   }
 
   private func completeReport(_ context: SettleContext) {

@@ -11,7 +11,7 @@ final class CommandClient: HostRole {
     let operation: Operation
     let command: OperationCommand
     let process: any HostedProcess
-    let deadline: Instant
+    var deadline: Instant
     /// The server that the client selected, or nil if it did not select one.
     let server: String?
     var output: [String] = []
@@ -24,7 +24,6 @@ final class CommandClient: HostRole {
   private let settings: ClientSetup
   private let timeout: Nanoseconds
   private let readsLists: Bool
-  /// The pending calls, sorted by deadline.
   private var calls: [PendingCall] = []
 
   init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan) {
@@ -34,7 +33,7 @@ final class CommandClient: HostRole {
   }
 
   var program: ServerSettings.Program? { settings.program }
-  var deadline: Instant { calls.first?.deadline ?? .never }
+  var deadline: Instant { calls.map(\.deadline).min() ?? .never }
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
     guard let command = settings.client.operations[operation.function] else {
@@ -48,7 +47,9 @@ final class CommandClient: HostRole {
     // An absent value expands to an empty string.
     var values = Dictionary(uniqueKeysWithValues: operation.arguments.map { ("\($0)", $1 == .null ? "" : "\($1)") })
     let choosesServer = operation.server == nil && command.namesServer
-    let server = choosesServer ? settings.server(choice: avalanche(request.rawValue), on: host) : nil
+    let chosen = choosesServer ? settings.server(choice: avalanche(request.rawValue), on: host) : nil
+    let burstServer = host.takeBurstServer(for: request, among: settings.servers)
+    let server = command.namesServer ? burstServer ?? chosen : nil
     values["server"] = server ?? operation.server
     values["traceparent"] = TraceReceiver.context(of: request)
     var program = settings.program
@@ -56,7 +57,7 @@ final class CommandClient: HostRole {
     try host.log("[\(request.rawValue)] $ \(host.expand(command.command.line, values))")
     let process = try program.launch(
       command.command, number: request.rawValue, values, mergesOutput: false, on: host)
-    let deadline = host.clock + (probe?.timeout ?? timeout)
+    let deadline = host.clock + (probe?.timeout ?? host.burstTimeout ?? timeout)
     calls.append(
       PendingCall(
         request: request, operation: operation, command: command, process: process, deadline: deadline,
@@ -71,6 +72,7 @@ final class CommandClient: HostRole {
 
   func advance(on host: MachineHost) throws {
     for var call in exchange(&calls, with: []) {
+      if let timeout = host.burstTimeout { call.deadline = min(call.deadline, host.clock + timeout) }
       let output = call.process.takeText()
       let errors = call.process.takeErrors()
       for line in output + errors { try host.log("[\(call.request.rawValue)] \(line)") }

@@ -66,6 +66,9 @@ final class LineClient: HostRole {
   func advance(on host: MachineHost) throws {
     if starts == 0 { try start(on: host) }
     try takeOutput(on: host)
+    if let timeout = host.burstTimeout, let deadline = current?.deadline {
+      current?.deadline = min(deadline, host.clock + timeout)
+    }
     if current?.deadline ?? .never <= host.clock {
       owesResponse = settings.client.isKept
       try host.log(owesResponse ? "(timed out)" : "(killed at the timeout)")
@@ -83,7 +86,9 @@ final class LineClient: HostRole {
   }
 
   private func noteReplacement(on host: MachineHost) {
-    if settings.client.builtIn == nil, current?.probe == nil { host.ledger.report.replacedClients += 1 }
+    if settings.client.builtIn == nil, current?.probe == nil, host.burstTimeout == nil {
+      host.ledger.report.replacedClients += 1
+    }
   }
 
   /// Launches the client program. `first` is the server to which the first operation is sent, or nil to use the
@@ -113,8 +118,10 @@ final class LineClient: HostRole {
     let operation = call.operation
     let workload = plan.operations.base
     call.argument = memory.argument(of: operation)
-    call.deadline = host.clock + (call.probe?.timeout ?? plan.timeout)
-    call.server = operation.server ?? server(on: host)
+    let timeout = call.probe?.timeout ?? host.burstTimeout
+    call.deadline = host.clock + (timeout ?? plan.timeout)
+    let burstServer = host.takeBurstServer(for: call.request, among: settings.servers)
+    call.server = operation.server ?? burstServer ?? server(on: host)
     current = call
     let readsList = operation.function == .get && workload.readsLists
     var line: [String: Value] = [
@@ -122,8 +129,8 @@ final class LineClient: HostRole {
       "server": .text(call.server),
     ]
     if settings.passesContext { line["traceparent"] = .text(TraceReceiver.context(of: call.request)) }
-    line["probe"] = call.probe.map {
-      .map(["timeout_ns": .integer($0.timeout.count), "reconnect": .truth($0.reconnects)])
+    line["probe"] = timeout.map {
+      .map(["timeout_ns": .integer($0.count), "reconnect": .truth(call.probe?.reconnects ?? false)])
     }
     line["key"] = operation.key
     line["value"] = call.argument ?? operation.value

@@ -227,12 +227,3 @@ extension OperatorStep {
       schema: ["type": "array", "items": ["anyOf": .list(maps + [["enum": .words(words)]])]])
   }
 }
-
-extension Format<Selector> {
-  func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
-    checked { selector, field throws(ScenarioError) in
-      guard !allowsClients, context.hosts.hasClients(selector) else { return }
-      throw field.mismatch(expected: "nodes, because clients do not run a server")
-    }
-  }
-}

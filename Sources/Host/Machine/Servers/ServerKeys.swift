@@ -194,6 +194,11 @@ extension ServerSettings.Program {
       Key("leader", \.leader, leadership.format, leadership.explanation).listing(leadership)
         .otherwise("none")
       Key(
+        "values", \.values, ValueSource.format(placeholders),
+        "Named values that are extracted from the server, such as `{term: 'became .* at term (\\d+)'}`."
+      ).written { !$0.values.isEmpty }.listing(ValueSource.keys(placeholders)).otherwise("none")
+        .page("how-to/invariants.md")
+      Key(
         "highlight", \.highlight, .pattern,
         "A regular expression for output lines that the HTML report shows among the causes of a failure.")
     }

@@ -47,6 +47,7 @@ final class ServerNode: HostRole {
   private var leaderCheck: RepeatingCommand?
   /// The time at which the server last claimed leadership, or nil if it is not the leader.
   private var leadsSince: Instant?
+  private var reportsRole = false
   private(set) var deadline = Instant.zero
 
   init(_ program: ServerSettings.Program) { settings = program }
@@ -56,7 +57,7 @@ final class ServerNode: HostRole {
   /// The server's leadership status. If two servers claim leadership, the later claim wins.
   var status: Status {
     Status(
-      tags: settings.leader == nil || phase == .stopped ? 0 : leadsSince == nil ? 2 : 1,
+      tags: settings.leader == nil && !reportsRole || phase == .stopped ? 0 : leadsSince == nil ? 2 : 1,
       epoch: UInt64(clamping: leadsSince?.nanoseconds ?? 0))
   }
 
@@ -200,8 +201,16 @@ final class ServerNode: HostRole {
       || [.exited(0), .exited(128 + signal), .killed(signal: signal)].contains(end)
   }
 
-  /// Updates readiness and leadership from a line of server output.
+  /// Updates leadership from the value `role`, unless the scenario has its own way to find the leader.
+  func observeRole(leads: Bool, at now: Instant) {
+    guard settings.leader == nil else { return }
+    reportsRole = true
+    leadsSince = leads ? leadsSince ?? now : nil
+  }
+
+  /// Updates readiness, leadership and the values from a line of server output.
   func read(_ line: String, on host: MachineHost) {
+    if phase != .settingUp { host.takeValues(inLine: line) }
     if awaitedLine?.find(in: line) != nil { awaitedLine = nil }
     guard settings.leader?.command == nil else { return }
     if leaderLines.from?.find(in: line) != nil { leadsSince = host.clock }
@@ -262,6 +271,9 @@ final class ServerNode: HostRole {
   }
 
   private func startServer(on host: MachineHost) throws {
+    let keepsData = host.diskCondition.isSetUp && !host.diskCondition.isDamaged
+    host.values.start(settings.values, compile: host.pattern)
+    host.stepObservations.values.append(.started(settings.values, keepsData: keepsData))
     if !host.diskCondition.isSetUp { host.disk?.makeDurable() }
     host.diskCondition.finishSetup()
     try writeFiles(on: host)

@@ -64,6 +64,7 @@ extension ServerSettings {
     var missingFeatures: [String] = []
     var allowedCrashes: [TextPattern] = []
     var leader: Leadership?
+    var values: [String: ValueSource] = [:]
     var highlight: TextPattern?
     var metrics: Metrics?
     var exportsTraces = false
@@ -131,6 +132,7 @@ extension ServerSettings {
     func listeners(hasServer: Bool) -> [any HostTask] {
       var tasks: [any HostTask] = []
       if let metrics, hasServer { tasks.append(Scraper(metrics)) }
+      if hasServer { tasks += ValueProbe.all(for: values) }
       if let controlPort, hasServer { tasks.append(ControlEndpoint(port: controlPort)) }
       if let toxiproxy, !isClient { tasks.append(Toxiproxy(toxiproxy)) }
       if exportsTraces { tasks.append(TraceReceiver()) }

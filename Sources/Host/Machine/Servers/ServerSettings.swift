@@ -80,7 +80,7 @@ extension ServerSettings: ProcessSettings {
       .init("leader", tag: "leader"), .init("follower", tag: "follower"),
       .init("followers", tag: "follower", selectsAll: true),
     ],
-    faults: actions + networkFaults,
+    faults: actions + networkFaults + [Burst.self],
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       choosesOperations: true), measures: [.automaticRestarts])
@@ -92,7 +92,9 @@ extension ServerSettings: ProcessSettings {
     return canRead ? .afterSettling : .never
   }
 
-  package var findsLeader: Bool { nodes.indices.contains { program(of: $0).leader != nil } }
+  package var findsLeader: Bool {
+    nodes.indices.map(program(of:)).contains { $0.leader != nil || $0.values[ValueName.role] != nil }
+  }
   package var hasHealthChecks: Bool {
     let programs = nodes.indices.map(program(of:))
     // The first test needs no images.
@@ -195,6 +197,11 @@ extension ServerSettings: ProcessSettings {
     }) {
       throw (cluster.inner(Self.section) ?? cluster).error(
         "there is no `command` for \(nodes[node]); it is required")
+    }
+    for program in nodes.indices.map(program(of:)) where program.metrics == nil {
+      guard let name = program.values.filter({ $0.value.metric != nil }).keys.min() else { continue }
+      throw (cluster.inner(Self.section)?.inner("values")?.inner(name) ?? cluster).error(
+        "the value '\(name)' comes from a metric; add `metrics` with the port of the endpoint")
     }
     try checkContainers(cluster)
     if let section = cluster.inner(Self.section) { try checkHealing(section) }

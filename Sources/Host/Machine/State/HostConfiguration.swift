@@ -16,6 +16,7 @@ struct HostConfiguration {
   let telemetry: TelemetryPlan
   let triggers: WatchedTriggers
   let ledger: ServiceLedger
+  let monitor: ValueMonitor
   /// The initial file system model for a disk, or nil if no fault requires file system modeling.
   let fileSystem: FileSystem?
   /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
@@ -34,8 +35,9 @@ struct HostConfiguration {
     self.limits = limits
     self.secrets = secrets
     self.telemetry = telemetry
-    triggers = WatchedTriggers(planned: scenario.faults.compactMap(\.trigger))
+    triggers = WatchedTriggers(planned: scenario.faults.flatMap { [$0.trigger, $0.endTrigger] }.compactMap(\.self))
     ledger = ServiceLedger(scenario.workload?.operations.base)
+    monitor = ValueMonitor(scenario)
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = scenario.faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
     // A test may request any fault.

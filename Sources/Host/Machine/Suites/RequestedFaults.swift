@@ -46,7 +46,9 @@ final class RequestedFaults {
   }
 
   private func objection(to fault: PlannedFault) -> String? {
-    if case .function? = fault.trigger?.event { return "only the faults of a scenario can wait for a function" }
+    for case .function? in [fault.trigger?.event, fault.endTrigger?.event] {
+      return "only the faults of a scenario can wait for a function"
+    }
     let action = fault.actions[0]
     // Such a fault could keep the tests from ending it, or stop the clock of their timeout.
     let changesHost =

@@ -168,6 +168,12 @@ package struct ResolvedFault {
     return map(fault)
   }
 
+  /// Returns a copy with `hosts` in place of a selector. If `hosts` is nil, the selector stays and finds no target.
+  func replacing(_ state: Selector.State, with hosts: [NodeID]?) -> FaultAction {
+    guard let hosts else { return self }
+    return mapSelectors { $0 == .state(state) ? .hosts(hosts) : $0 } ?? self
+  }
+
   /// Returns a copy of the action with each host replaced by the result of `transform`, dropping hosts that map to
   /// nil. Returns nil if that leaves the action with no host to target or nothing to partition.
   package func mapHosts(_ transform: (NodeID) -> NodeID?) -> FaultAction? {

@@ -28,6 +28,8 @@ package struct HostState: Hashable, Sendable {
   package var isAbsent = false
   /// The faults that act on the connections, name lookups or address of a real program.
   package var networkFaults: [FaultAction] = []
+  /// The fault that changes the operations and the pace of this client.
+  package var burst: Burst?
 
   package init() {}
 }
@@ -72,7 +74,7 @@ package struct ActiveFault: Hashable, Sendable {
 @usableFromInline struct FaultTracker: Sendable {
   /// A fault whose selector has not found a target yet.
   struct Waiting: Hashable, Sendable {
-    let number: UInt32
+    var number: UInt32
     let fault: Int
     let branch: Int
     let choiceKey: PlannedFault.ChoiceKey
@@ -81,20 +83,49 @@ package struct ActiveFault: Hashable, Sendable {
     /// The deadline by which an occurrence of a repeating fault must begin; otherwise it is dropped.
     let expires: Instant
     var trigger: FaultRecord.Trigger?
+    /// The node on which the fault's trigger has fired.
+    var eventNode: NodeID?
   }
 
-  /// A fault that is waiting for its trigger in a real program.
+  /// A fault that is waiting for the event that starts or ends it.
   struct Armed: Sendable {
     let fault: Waiting
     let trigger: FaultTrigger
     let since: Instant
+    /// The number of the active fault that the trigger ends; nil if the trigger starts `fault`.
+    var endedFault: UInt32?
+    /// The number of matching cluster events so far.
+    var eventCount = 0
+    /// The last values of each watched node, if the event depends on values.
+    var values: [Int: [String: Detail]] = [:]
+    /// The number of successful operations when the last fault ended; nil while a fault is active.
+    var successesAtHeal: UInt64?
+    /// The node on which the trigger has fired, and the end of its delay.
+    var firing: (host: NodeID?, due: Instant)?
+
+    func awaits(_ event: FaultTrigger.Event, on index: Int? = nil) -> Bool {
+      firing == nil && trigger.event == event && (index == nil || trigger.nodes.contains { $0.index == index })
+    }
   }
 
   var records: [FaultRecord]
   var active: [ActiveFault] = []
   var timeline = FaultTimeline()
   var waiting: [Waiting] = []
-  var armed: [Armed] = []
+  var armed: [Armed] = [] {
+    didSet { observesEveryStep = armed.contains { !$0.values.isEmpty || $0.trigger.event == .cluster(.recovered) } }
+  }
+  /// Whether any fault needs cluster events or selects nodes by their state.
+  @usableFromInline let observesCluster: Bool
+  /// Whether a trigger waits for an event that need not change the status of a process.
+  @usableFromInline var observesEveryStep = false
+  var burst: Burst? { didSet { burstThink = burst?.think } }
+  /// The think time of `burst`, for inlined code.
+  @usableFromInline private(set) var burstThink: Nanoseconds?
+  var leaders = LeaderHistory()
+  /// The hosts that each step has targeted, keyed by its index in the plan.
+  var targets: [Int: [NodeID]] = [:]
+  var missedEvents: [MissedEvent] = []
   var interrupted: [InterruptedAction] = []
   /// The time before which no new fault may begin.
   var stoppedUntil = Instant.zero
@@ -110,7 +141,9 @@ package struct ActiveFault: Hashable, Sendable {
   /// repaired.
   var damagedHosts: Set<Int> = []
 
-  init(_ planned: [PlannedFault]) {
+  /// - Parameter acceptsRequests: whether tests may add faults during the run.
+  init(_ planned: [PlannedFault], acceptsRequests: Bool) {
+    observesCluster = acceptsRequests || planned.contains(where: \.observesCluster)
     begun = Array(repeating: 0, count: planned.count)
     disks = Array(repeating: ([], []), count: planned.count)
     records = planned.map { fault in

@@ -85,6 +85,31 @@ extension Distribution {
   /// The trigger of a one-time fault. It is armed at the scheduled time, and the fault's duration starts when it
   /// fires.
   package var trigger: FaultTrigger?
+  /// The event that ends a one-time fault before its duration is over.
+  package var endTrigger: FaultTrigger?
+  /// Whether this fault is a step that follows the previous fault in the list. The step is then due when that fault has
+  /// begun, plus the difference between their scheduled times. Its own scheduled time is only a lower bound.
+  package var follows = false
+
+  /// The scheduled time of a one-time fault, or the start of a repeating fault's period.
+  package var start: Instant {
+    switch schedule {
+    case .once(let at, _, _): at
+    case .repeating(let nemesis): nemesis.from
+    }
+  }
+
+  /// Whether the start depends on other steps or on the cluster. Such a fault ends at `heal_at` at the latest.
+  package var hasOpenStart: Bool { follows || trigger?.event.isInProcess == false }
+
+  /// Whether this fault is the first step of an episode. An episode does not depend on the earlier ones.
+  package var startsEpisode: Bool { !follows || trigger?.event == .cluster(.recovered) }
+
+  /// Whether the simulation must track leaders and values for this fault.
+  var observesCluster: Bool {
+    let selectors = actions.flatMap(\.selectors) + [trigger?.selector].compactMap(\.self)
+    return hasOpenStart || endTrigger != nil || selectors.contains(where: \.dependsOnState)
+  }
 
   package init(id: UInt32, name: String, schedule: Schedule, trigger: FaultTrigger? = nil) {
     self.trigger = trigger
@@ -113,5 +138,21 @@ extension Distribution {
     case .once(_, _, let action): [action]
     case .repeating(let nemesis): nemesis.branches.map(\.action)
     }
+  }
+}
+
+extension [PlannedFault] {
+  /// The faults with valid sequences, after some were removed or moved. A step that has lost its predecessor starts at
+  /// its earliest time.
+  package var relinked: [PlannedFault] {
+    var faults = self
+    for index in faults.indices where faults[index].follows {
+      guard index > 0, case .once(let previous, _, _) = faults[index - 1].schedule, previous <= faults[index].start
+      else {
+        faults[index].follows = false
+        continue
+      }
+    }
+    return faults
   }
 }

@@ -26,6 +26,28 @@ package enum Selector: Hashable, Sendable {
   case domain(FailureDomain, DomainChoice)
   /// A selector restricted to the nodes of one role.
   indirect case among([NodeID], Selector)
+  case state(State)
+
+  /// A selector that depends on what has happened in the run.
+  package enum State: String, CaseIterable, Sendable {
+    /// The node that was elected most recently, apart from the current leader.
+    case previousLeader = "previous_leader"
+    /// The running node with the shortest log, or with the longest one. See `ValueName.logPositions`.
+    case furthestBehind = "furthest_behind"
+    case furthestAhead = "furthest_ahead"
+    /// The node on which the fault's trigger fired.
+    case eventNode = "event_node"
+    /// The nodes that the previous step has targeted.
+    case previousTarget = "previous_target"
+  }
+
+  var dependsOnState: Bool {
+    switch self {
+    case .state: true
+    case .among(_, let inner): inner.dependsOnState
+    default: false
+    }
+  }
 
   /// The scenario keywords for selectors that take no argument.
   package static let words: KeyValuePairs<String, Selector> = [
@@ -74,6 +96,13 @@ extension Format<Selector> {
       read: { field throws(ScenarioError) in try hosts.selector(field, hasOtherSide: hasOtherSide) },
       write: { CanonicalYAML.selector($0, hosts) }, schema: ScenarioSchema.reference("selector"))
   }
+
+  package func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
+    checked { selector, field throws(ScenarioError) in
+      guard !allowsClients, context.hosts.hasClients(selector) else { return }
+      throw field.mismatch(expected: "nodes, because clients do not run a server")
+    }
+  }
 }
 
 extension CanonicalYAML {
@@ -97,6 +126,7 @@ extension Hosts {
   }
 
   fileprivate func word(for selector: Selector) -> String {
+    if case .state(let state) = selector { return state.rawValue }
     let role = program.roles.first {
       selector == ($0.selectsAll ? .allTagged($0.tag) : .tagged($0.tag))
     }
@@ -110,6 +140,7 @@ extension Hosts {
     if case .map = field.value.content { return try group(field) }
     let word = try field.text("a host, a list of hosts, or \(alternatives(words))")
     if let host = number(of: word) { return .hosts([host]) }
+    if let state = Selector.State(rawValue: word) { return .state(state) }
     if !words.contains(word), let group = nodes(ofRole: word) { return .among(group, .all) }
     guard words.contains(word) else { throw rejection(of: word, field, words) }
     if let role = program.roles.first(where: { $0.word == word }) {
@@ -129,7 +160,8 @@ extension Hosts {
     let group = nodes(ofRole: try name.word(of: Self.roles(of: nodes))) ?? []
     guard let select = fields.optional("select") else { return .among(group, .all) }
     switch try selector(select, hasOtherSide: hasOtherSide) {
-    case .hosts, .clients, .among: throw select.mismatch(expected: "a selector such as leader, random or minority")
+    case .hosts, .clients, .among, .state(.eventNode), .state(.previousTarget):
+      throw select.mismatch(expected: "a selector such as leader, random or minority")
     case .minority where group.count < 3:
       throw select.mismatch(expected: "another selector: a minority requires at least 3 nodes")
     case let inner: return .among(group, inner)
@@ -145,7 +177,8 @@ extension Hosts {
     if program.otherRoles.contains(word) {
       return field.mismatch(expected: "\(expected): '\(word)' is not supported by '\(program.name)'")
     }
-    return field.mismatch(expected: expected + suggestion(for: word, among: words + names))
+    return field.mismatch(
+      expected: expected + suggestion(for: word, among: words + names + Selector.State.allCases.map(\.rawValue)))
   }
 
   /// Parses `{random: 3}`, or a zone or rack selector such as `{zone: east}`, `{rack: random}` or `{zone: leader}`.
@@ -182,7 +215,8 @@ extension Hosts {
     let count = nodes.count
     switch selector {
     case .hosts(let members): return members.count
-    case .tagged, .random: return 1
+    case .state(.previousTarget): return count
+    case .tagged, .random, .state: return 1
     case .several(let number): return number
     case .majority: return count / 2 + 1
     case .minority, .some: return max(1, (count - 1) / 2)

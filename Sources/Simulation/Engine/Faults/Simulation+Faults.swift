@@ -4,7 +4,7 @@ import FaultlinePrimitives
 /// Starts and ends faults, and applies their effects to hosts and links.
 extension Simulation {
   mutating func scheduleFaults() {
-    for (index, fault) in plan.faults.enumerated() {
+    for (index, fault) in plan.faults.enumerated() where !fault.follows {
       switch fault.schedule {
       // Arm the trigger before the programs start, so that their first events count.
       case .once(now, _, _) where fault.trigger != nil: beginFault(index, occurrence: 0)
@@ -36,9 +36,9 @@ extension Simulation {
     var branch = 0
     let key = fault.choiceKey ?? PlannedFault.ChoiceKey(fault: fault.id, number: occurrence)
     switch fault.schedule {
-    case .once(_, let end, let planned):
-      action = planned
-      until = fault.length.map { now + length($0, for: key) } ?? end
+    case .once(let at, let end, let planned):
+      action = planned.replacing(.previousTarget, with: faults.targets[index - 1])
+      until = fault.length.map { now + length($0, for: key) } ?? (fault.follows ? now + (end - at) : end)
     case .repeating(let nemesis):
       scheduleNext(of: index, nemesis, occurrence: occurrence + 1, after: now)
       if nemesis.oneAtATime, faults.isBusy(index) { return }
@@ -65,8 +65,9 @@ extension Simulation {
     return min(max(drawn, Nanoseconds(1)), distribution.limit)
   }
 
-  mutating func start(_ fault: FaultTracker.Waiting) {
-    guard now >= faults.stoppedUntil else { return }
+  mutating func start(_ planned: FaultTracker.Waiting) {
+    guard let fault = limited(planned) else { return }
+    guard now >= faults.stoppedUntil else { return skipEpisode(after: fault.fault) }
     if !inject(fault) { faults.waiting.append(fault) }
     queue.push(.faultEnds(fault.number), at: fault.until)
   }
@@ -105,8 +106,14 @@ extension Simulation {
   /// Begins a fault. Returns false if its selector finds no target.
   private mutating func inject(_ waiting: FaultTracker.Waiting) -> Bool {
     guard let found = waiting.action.fault.resolved(by: targets(waiting.choiceKey)) else { return false }
+    if hasNextStep(after: waiting.fault) {
+      let nodes = mainTarget(of: waiting, found).filter { $0.index < plan.nodes }
+      faults.targets[waiting.fault] = nodes.isEmpty ? nil : nodes
+    }
     begin(waiting, found)
     if found.action.fault.scope != .program { changeCompanion { $0.begin(waiting, found) } }
+    if faults.observesCluster { continueSequence(after: waiting) }
+    if let trigger = plan.faults[waiting.fault].endTrigger { armEnd(of: waiting, at: trigger) }
     return true
   }
 
@@ -149,7 +156,7 @@ extension Simulation {
     if let position = faults.waiting.firstIndex(where: { $0.number == number }) {
       let fault = faults.waiting.remove(at: position)
       faults.records[fault.fault].withoutTarget += 1
-      return
+      return skipEpisode(after: fault.fault)
     }
     guard let position = faults.active.firstIndex(where: { $0.number == number }) else { return }
     changeCompanion { $0.endFault(number) }
@@ -158,6 +165,8 @@ extension Simulation {
     let ended = endFault(at: position)
     update(ended)
     armFollowUp(of: ended.index, after: ended)
+    disarmEnd(of: number)
+    observeRecovery()
     if ended.causes(.clocksChanged) { faults.endClockChange(by: ended.index) }
   }
 
@@ -253,6 +262,7 @@ extension Simulation {
   mutating func updateBehavior(of host: NodeID, _ state: HostState) {
     let index = host.index
     disks[index] = state.disk
+    if plan.workload?.value.targets.contains(index) == true { faults.burst = state.burst }
     if plan.system?.update(index, to: state) == true, isUp(index) {
       setTimer(TimerID(UInt8(StepLimits.timers - 1)), of: index, at: now)
     }

@@ -1,14 +1,69 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Handles faults that are triggered by an event in a real program. The simulated operating system halts the
-/// program at the event, which ends the current step. The packets from that step are sent, and then the fault
-/// begins before anything else happens.
+/// Handles faults that an event starts or ends.
+///
+/// At an event in a real program, the simulated operating system halts the program, which ends the current step. The
+/// packets from that step are sent, and then the fault begins before anything else happens. A cluster event takes
+/// effect through the event queue.
 extension Simulation {
   /// Arms a fault so that it begins when its trigger fires.
   mutating func arm(_ fault: FaultTracker.Waiting, at trigger: FaultTrigger) {
-    faults.armed.append(FaultTracker.Armed(fault: fault, trigger: trigger, since: now))
-    plan.system?.watch(trigger, for: fault.number)
+    watch(trigger, for: fault)
+    // Other faults notice their timeout only when the event occurs, but the rest of a sequence must not wait for that.
+    guard let timeout = trigger.timeout, !trigger.event.isInProcess || hasNextStep(after: fault.fault) else {
+      return
+    }
+    queue.push(.faultPhaseEnds(fault.number), at: now + timeout + Nanoseconds(1))
+  }
+
+  /// Makes a fault that has just begun end when `trigger` fires.
+  mutating func armEnd(of fault: FaultTracker.Waiting, at trigger: FaultTrigger) {
+    var watcher = fault
+    watcher.number = faults.takeNumber()
+    watch(trigger, for: watcher, ending: fault.number)
+  }
+
+  mutating func disarmEnd(of number: UInt32) {
+    guard let position = faults.armed.firstIndex(where: { $0.endedFault == number }) else { return }
+    let armed = faults.armed.remove(at: position)
+    plan.system?.unwatch(armed.fault.number)
+    // A fault may last for its whole duration, but not because of a misspelled value.
+    guard case .value(let name) = armed.trigger.event, armed.values.values.allSatisfy(\.isEmpty) else { return }
+    let sentence =
+      "“\(faults.records[armed.fault.fault].name)” did not end early: no node reported the value '\(name)'"
+    faults.missedEvents.append(MissedEvent(fault: armed.fault.fault, at: now, sentence: sentence))
+  }
+
+  private mutating func watch(_ planned: FaultTrigger, for fault: FaultTracker.Waiting, ending: UInt32? = nil) {
+    var trigger = planned
+    if let selector = trigger.selector.take() {
+      let previous = selector == .state(.previousTarget) ? faults.targets[fault.fault - 1] : nil
+      let eventNode = selector == .state(.eventNode) ? fault.eventNode.map { [$0] } : nil
+      trigger.nodes = previous ?? eventNode ?? targets(fault.choiceKey).hosts(selector) ?? []
+    } else if trigger.nodes.isEmpty {
+      trigger.nodes = (0..<plan.nodes).map { NodeID(UInt32($0)) }
+    }
+    var armed = FaultTracker.Armed(fault: fault, trigger: trigger, since: now, endedFault: ending)
+    let names = trigger.event.valueNames
+    for node in trigger.nodes where !names.isEmpty { armed.values[node.index] = values(names, of: node.index) }
+    faults.armed.append(armed)
+    if trigger.event.isInProcess { plan.system?.watch(trigger, for: fault.number) }
+    observeRecovery()
+  }
+
+  /// Counts one cluster event for a trigger, and fires the trigger if it is the awaited one.
+  mutating func countEvent(forArmedAt position: Int, on index: Int?) {
+    faults.armed[position].eventCount += 1
+    guard faults.armed[position].eventCount == faults.armed[position].trigger.nth else { return }
+    fire(armedAt: position, on: index.map { NodeID(UInt32($0)) })
+  }
+
+  /// Schedules the effect of a trigger for the end of its delay.
+  mutating func fire(armedAt position: Int, on host: NodeID?) {
+    let due = now + faults.armed[position].trigger.delay
+    faults.armed[position].firing = (host, due)
+    queue.push(.faultPhaseEnds(faults.armed[position].fault.number), at: due)
   }
 
   /// Tries to defer one occurrence of a repeating fault by arming a trigger on a randomly chosen upcoming system
@@ -74,19 +129,36 @@ extension Simulation {
     Int(choices.choose(.faultTrigger, Entities(UInt64(key.fault), part), UInt64(key.number), below: UInt64(bound)))
   }
 
-  /// Disarms and begins a fault that is waiting for its trigger. Does nothing if the fault is not armed.
+  /// Disarms a trigger, and begins or ends its fault. Does nothing if the trigger is not armed or not due.
   ///
-  /// - Parameter host: the host on which the trigger fired; nil if the wait timed out.
-  mutating func release(_ number: UInt32, reachedBy host: NodeID?) {
+  /// - Parameter reached: the host whose process has just reached the trigger; nil if a delay or a wait has ended.
+  mutating func release(_ number: UInt32, reachedBy reached: NodeID?) {
     guard let position = faults.armed.firstIndex(where: { $0.fault.number == number }) else { return }
-    let armed = faults.armed.remove(at: position)
+    let armed = faults.armed[position]
+    guard armed.firing?.due ?? now <= now else { return }
     plan.system?.unwatch(number)
-    if let timeout = armed.trigger.timeout, now - armed.since > timeout { return }
+    let isLate = armed.firing == nil && armed.trigger.timeout.map { now - armed.since > $0 } ?? false
+    if reached != nil, armed.trigger.delay > .zero, !isLate { return fire(armedAt: position, on: reached) }
+    faults.armed.remove(at: position)
+    if let ended = armed.endedFault {
+      queue.push(.faultEnds(ended), at: now)
+      return
+    }
+    guard !isLate else {
+      if reached == nil { faults.missedEvents.append(missedEvent(of: armed)) }
+      return skipEpisode(after: armed.fault.fault)
+    }
     var fault = armed.fault
+    // A pending timeout of the trigger must not end a phase of the fault.
+    fault.number = faults.takeNumber()
     fault.until = now + (fault.until - armed.since)
-    if let host {
-      fault.trigger = FaultRecord.Trigger(definition: armed.trigger, since: armed.since)
-      fault.action = fault.action.mapSelectors { $0 == .random ? .hosts([host]) : $0 } ?? fault.action
+    if let host = reached ?? armed.firing?.host {
+      fault.eventNode = host
+      fault.action = fault.action.replacing(.eventNode, with: [host])
+      if armed.trigger.event.isInProcess {
+        fault.trigger = FaultRecord.Trigger(definition: armed.trigger, since: armed.since)
+        fault.action = fault.action.mapSelectors { $0 == .random ? .hosts([host]) : $0 } ?? fault.action
+      }
     }
     start(fault)
   }

@@ -17,6 +17,7 @@ package struct TargetResolver {
   let hasRealPrograms: Bool
   /// The nodes that selectors skip: absent nodes and nodes outside the selected role.
   var excluded: Set<NodeID>
+  var nodesByState: [Selector.State: NodeID] = [:]
 
   package enum Role: UInt64 { case first, second, shape }
 
@@ -52,6 +53,7 @@ package struct TargetResolver {
       var within = self
       within.excluded.formUnion(allNodes.filter { !group.contains($0) })
       return within.hosts(selector, role: role, besides: other, avoiding: avoided)
+    case .state(let state): found = allNodes.filter { $0 == nodesByState[state] }
     case .all: found = allNodes
     case .others: found = allNodes.filter { !other.contains($0) }
     case .clients: found = (nodes..<(nodes + clients)).map { NodeID(UInt32($0)) }
@@ -154,6 +156,7 @@ extension Simulation {
         + repeatElement((true, Status(tags: 0, epoch: 0)), count: hostCount - processes.count),
       nodes: plan.nodes, clients: processes.count - plan.nodes - plan.services, tags: plan.interface.tags,
       domains: plan.domains, choices: choices, fault: choiceKey.fault,
-      occurrence: choiceKey.number, hasRealPrograms: hasSystem, excluded: Set(absent))
+      occurrence: choiceKey.number, hasRealPrograms: hasSystem, excluded: Set(absent),
+      nodesByState: nodesByState())
   }
 }

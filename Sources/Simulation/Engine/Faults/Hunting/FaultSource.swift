@@ -17,6 +17,8 @@ package struct FaultSpace: Sendable {
   package var hasServices = false
   /// Whether an expectation needs to know when a majority is up and connected, which only some kinds can tell.
   package var tracksMajority = false
+  /// Whether the clients can send bursts of writes to any node without invalidating a check.
+  package var allowsBursts = false
   /// The maximum clock drift, in parts per million.
   package var drift: Int64 = 0
 

@@ -78,6 +78,7 @@ package struct HuntKind: Hashable, Sendable {
   package static let disk = HuntKind(DiskFault.self)
   package static let clock = HuntKind(ClockFault.self)
   package static let holdThread = HuntKind(HoldThread.self)
+  package static let burst = HuntKind(Burst.self)
   package static let wipe = HuntKind(Wipe.self)
   package static let damage = HuntKind(Damage.self)
   package static let callError = HuntKind(CallError.self)

@@ -6,17 +6,23 @@ package enum Chance: CaseIterable, Sendable {
   case remediationStep, freshStart, restartAfterKnownExit, maxAvoidance
   // Environment
   case randomThreads, otherSyncTime, otherLatency, constantLatency, disorderedDatagrams, workloadChanges
-  case eachWorkloadChange
+  case eachWorkloadChange, moreClients, variedSetting, extremeSetting
   // Schedule
   case denseSchedule, knownTimeScale, usesActions, sparesAreExempt, healingPattern, healingPatternWithLoop
-  case pattern, patternInDenseHunt, longPattern, longPatternDespiteTimeout, crashInFirstStart, stopsClients
-  case longOutage
+  case episodes, episodesWithoutLeader, episodesInDenseHunt, opening, openingWithoutLeader
+  case longOpening, longOpeningDespiteTimeout, crashInFirstStart, stopsClients, longOutage
   // Faults
   case targetsLeader, targetsSeveral, followsOtherFault, sameTarget, endsWithOtherFault, backgroundFault
   case shortCrash, shortFault, triggeredCrash, triggeredCrashOfOnlyNode, knownTrigger, unsyncedTrigger
   case isolatesWitness, isolatesWitnessOfPowerLoss, revealsDamage, partitionHolds, fullDelay, allLinks
   case linkLatency, pausesClients, pausesLockHolders, clockDrift, damagesBusyFile
-  // Patterns
+  // Episodes
+  case longerRun, episodesChangeWorkload, preparation, secondPreparation, actionDisrupts, disruptionWaits
+  case burstDuringPartition, readsDuringOutage, readsDuringLateMessages, reactions, actionDuringPartition
+  case electionStorm, preparationBeforeStorm, stormStrikesAtOnce, strikesAtCommit, restartsInSlowNetwork
+  case reactionWaits, reactionPauses, strikesAtOnce, targetsEventNode, targetsByHistory, endsAtEvent, endsAtNextStep
+  case repeatsAction, delaysIncoming, slowsRequestsFirst, intermittentDiskError, holdsInFunction, otherCrashKind
+  // Opening episodes and healing patterns
   case slowSyncBeforeOutage, leaderClockJumps, stallsDisk, outlastsTimeLimit, firstOutageKind, longRollingFaults
   case lossesByRole, earlyLastLoss, interruptsWithOutage, lossAfterRepair
   // Mutations
@@ -43,16 +49,52 @@ package enum Chance: CaseIterable, Sendable {
     case .disorderedDatagrams: (3, 4, "Datagrams are duplicated and reordered throughout the run.")
     case .workloadChanges: (1, 4, "A run with random faults may change the workload.")
     case .eachWorkloadChange: (2, 3, "Each possible change of the workload is made.")
+    case .moreClients: (1, 6, "A run that may change the workload has three times as many clients.")
+    case .variedSetting: (3, 4, "Each setting in `hunt.vary` gets a random value instead of the scenario's.")
+    case .extremeSetting: (1, 4, "That value is an end of its range.")
     case .denseSchedule: (3, 4, "A run of a simulated program has many overlapping faults.")
     case .knownTimeScale: (3, 4, "Faults last about as long as a timeout that the hunt has inferred.")
     case .usesActions: (3, 4, "A run includes the scenario's `actions`.")
     case .sparesAreExempt: (3, 4, "Faults target only the initial members of a group, not its spares.")
     case .healingPattern: (1, 2, "A run of a group without a control loop follows a healing pattern.")
     case .healingPatternWithLoop: (2, 3, "A run of a group with a control loop follows a healing pattern.")
-    case .pattern: (1, 2, "A run of a real program, or one that targets a minority, follows a fault pattern.")
-    case .patternInDenseHunt: (1, 6, "Any other run follows a fault pattern.")
-    case .longPattern: (1, 2, "A pattern lasts for most of the run, if no timeout is known.")
-    case .longPatternDespiteTimeout: (1, 5, "A pattern lasts for most of the run, although a timeout is known.")
+    case .episodes: (3, 4, "A run of a real program with a leader consists of episodes.")
+    case .episodesWithoutLeader: (1, 2, "The same for other real programs, and if faults target only a minority.")
+    case .episodesInDenseHunt: (1, 6, "Any other run consists of episodes.")
+    case .opening: (1, 5, "Such a run repeats an opening episode instead of composing episodes.")
+    case .openingWithoutLeader: (2, 3, "The same, if faults cannot select a leader.")
+    case .longOpening: (1, 2, "An opening episode lasts for most of the run, if no timeout is known.")
+    case .longOpeningDespiteTimeout: (1, 5, "It lasts for most of the run, although a timeout is known.")
+    case .longerRun: (3, 4, "A run of a real cluster is made longer, to fit more episodes.")
+    case .episodesChangeWorkload: (1, 4, "A run with composed episodes may change the workload.")
+    case .preparation: (2, 3, "Any other episode begins with a preparation.")
+    case .secondPreparation: (1, 4, "It has a second one.")
+    case .actionDisrupts: (1, 5, "The disruption is one of the scenario's `actions` instead of an outage.")
+    case .disruptionWaits: (1, 6, "The disruption waits for a snapshot.")
+    case .burstDuringPartition: (1, 4, "A partitioned node gets a burst of writes.")
+    case .readsDuringOutage: (1, 4, "A burst of reads lasts through an outage of the leader.")
+    case .readsDuringLateMessages: (1, 2, "The same, if the leader's messages are delayed.")
+    case .actionDuringPartition: (1, 3, "Any other partitioned node gets one of the scenario's `actions`.")
+    case .electionStorm: (1, 3, "An episode deposes the leader, and interrupts the elections that follow.")
+    case .preparationBeforeStorm: (1, 3, "Such an episode begins with a preparation.")
+    case .stormStrikesAtOnce: (2, 3, "An interruption comes at the very moment of the vote or the election.")
+    case .strikesAtCommit: (3, 4, "After new leaders were partitioned, the next one is partitioned at its first commit.")
+    case .restartsInSlowNetwork: (1, 2, "The disruption in a slow network is a crash or a power loss.")
+    case .reactions: (2, 3, "Reactions follow any other disruption.")
+    case .reactionWaits: (3, 4, "A reaction waits for an event.")
+    case .reactionPauses: (2, 3, "Any other reaction waits for some time.")
+    case .strikesAtOnce: (1, 3, "A step has no delay after its event.")
+    case .targetsEventNode: (2, 3, "A step targets the node on which its event occurred.")
+    case .targetsByHistory: (1, 3, "Any other reaction targets the previous leader or the previous target.")
+    case .endsAtEvent: (1, 2, "An outage ends at an election or a snapshot.")
+    case .endsAtNextStep: (1, 3, "Any other outage ends when a later step begins.")
+    case .repeatsAction: (1, 2, "An action is repeated before it has ended.")
+    case .delaysIncoming: (3, 4, "Late messages are those to a node, instead of those from it.")
+    case .slowsRequestsFirst: (1, 2, "The node's requests are slow first, so that the late messages are their responses.")
+    case .intermittentDiskError: (1, 2, "A disk error in an episode fails only some operations, so that a retry can succeed.")
+    case .holdsInFunction:
+      (3, 4, "A thread is held in a function that only the leader calls, instead of at a system call.")
+    case .otherCrashKind: (1, 8, "An opening episode uses a crash instead of a power loss, or the reverse.")
     case .crashInFirstStart: (1, 6, "A node crashes in one of its first disk operations.")
     case .stopsClients: (1, 2, "The clients stop at a fault that may lose data.")
     case .longOutage: (1, 12, "Random faults of services include an outage that lasts for `longest_outage`.")

@@ -93,7 +93,7 @@ extension HoldThread: HuntedFault {
   package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
     -> [FaultAction]
   {
-    [FaultAction(HoldThread(hosts: target))]
+    [.holdThread(target)]
   }
 }
 
@@ -118,6 +118,8 @@ extension CallError: HuntedFault {
 }
 
 extension FaultAction {
+  package static func holdThread(_ hosts: Selector) -> FaultAction { FaultAction(HoldThread(hosts: hosts)) }
+
   package static func callError(_ hosts: Selector, _ call: FaultTrigger.Call, path: String) -> FaultAction {
     FaultAction(CallError(hosts: hosts, calls: [call], path: path))
   }

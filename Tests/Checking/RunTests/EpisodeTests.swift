@@ -1,16 +1,18 @@
 import FaultlineEngine
 import FaultlineFuzzer
+import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineShrinker
 import FaultlineTestTraits
 import Testing
 
-@Suite("Fault patterns")
-struct FaultPatternTests {
-  /// The reader drops faults that it cannot parse, so an invalid pattern would silently find fewer bugs.
-  @Test("Every other initial run uses a pattern and includes all of its faults", arguments: UInt64(1)...5)
+@Suite("Episodes")
+struct EpisodeTests {
+  /// The reader drops faults that it cannot parse, so an invalid episode would silently find fewer bugs.
+  @Test("Every other initial run is an opening episode with all of its steps", arguments: UInt64(1)...5)
   func opening(seed: UInt64) throws {
     let text = """
       faultline: 1
@@ -18,7 +20,8 @@ struct FaultPatternTests {
       duration: 20s
       cluster: {nodes: 3, program: server, server: {command: redis-server, client: {builtin: redis}}}
       workload: {type: lock, clients: 3, think: 100ms}
-      hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}]}
+      hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}],
+        odds: {other_crash_kind: 0%}}
       expect: [safety]
       """
     let hunt = PlannedHunt(try ScenarioReader.read(text: text, file: "a.yaml"), seed: seed)
@@ -74,7 +77,52 @@ struct FaultPatternTests {
     let runs = try runs(
       expecting: "[linearizable]", ("cluster.nodes", "\(nodes)"), ("hunt.with", "[wipe, damage, io_error]"))
     #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml) == [])
-    #expect(Set(runs.flatMap(\.faults).flatMap(\.actions).map(\.kind)).count == 14)
+    #expect(Set(runs.flatMap(\.faults).flatMap(\.actions).map(\.kind)).count == (nodes == 1 ? 14 : 15))
+  }
+
+  private static let raft = """
+    faultline: 1
+    name: a
+    duration: 10s
+    cluster: {nodes: 3, program: raft-kv}
+    workload: {clients: 2, rate: 20/s}
+    hunt: {odds: {episodes_in_dense_hunt: 100%, opening: 0%}}
+    expect: [safety, linearizable, {recovers: {within: 2s}}]
+    """
+
+  @Test("Composed episodes reach their events, survive being stored, and do not fail a correct program")
+  func composed() throws {
+    var hunt = PlannedHunt(try ScenarioReader.read(text: Self.raft, file: "a.yaml"))
+    var reached: Set<FaultTrigger.Event> = []
+    for number in 1...60 {
+      let (result, record) = try hunt.job(number).perform(at: hunt.points[0])
+      #expect(
+        result.verdict != .violation && result.scenario.validated != nil, "\(ScenarioWriter.yaml(result.scenario))")
+      let stored = try StoredTrial(hunt.trial(number), at: hunt.points[0]).trial(at: hunt.points[0])
+      #expect(hunt.points[0].scenario(of: stored).faults == result.scenario.faults)
+      hunt.corpora[0].add(try #require(record.feedback), record.verdict, nil)
+      let begun = zip(result.scenario.faults, result.recording.faults).filter { !$1.occurrences.isEmpty }
+      reached.formUnion(begun.compactMap(\.0.trigger?.event))
+    }
+    #expect(reached.isSuperset(of: [.cluster(.elected), .cluster(.recovered), .value("term")]))
+  }
+
+  @Test("Every composed step for real servers with a leader and actions is valid", .slow)
+  func validSteps() throws {
+    let runs = try runs(
+      expecting: "[linearizable, consensus]", ("hunt.actions", "[{run: {nodes: leader, command: sync}}]"),
+      ("hunt.odds", "{episodes: 100%, opening: 0%}"))
+    #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml).prefix(1) == [])
+    #expect(runs.contains { $0.duration > .seconds(40) } && runs.contains { $0.workload?.clients == 9 })
+  }
+
+  @Test("Runs draw the settings in `vary` from their whole ranges", .slow)
+  func variedSettings() throws {
+    let runs = try runs(
+      expecting: "[linearizable]", ("hunt.vary", "{workload.clients: 1..2, workload.think: [7ms]}"))
+    #expect(Set(runs.compactMap(\.workload?.clients)).isSuperset(of: [1, 2, 3]))
+    #expect(runs.contains { $0.workload?.pacing == .think(.milliseconds(7), inFlight: 1) })
+    #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml).prefix(1) == [])
   }
 
   @Test("Most runs begin with a durable first start, unless an experiment changes the odds")
