@@ -32,6 +32,8 @@ SCENARIOS = pathlib.Path(__file__).resolve().parents[1] / "scenarios"
 BUILDS = {
     "/kv/kv": ["go", "build", "-trimpath", "-o", "kv/kv", "kv/main.go"],
     "/bin/client": ["sh", "crashes/build.sh"],
+    "/bin/request": ["sh", "protocol/hashicorp/build.sh"],
+    "/bin/raft": ["sh", "protocol/build.sh"],
 }
 # Maps the path of an executable that `install` compiles to its source file and libraries.
 DRIVERS = {"/opt/libraft-store": [str(SCENARIOS / "servers/unseen/libraft_store.c"), "-lraft", "-luv"]}

@@ -3,7 +3,7 @@
 
 `scenarios` checks that each bug's pattern matches the failure of its scenario, and that its control passes. `hunts`
 measures the CPU time that blind hunts need to find each bug. Both accept names of systems or bugs, and default to
-all.
+all of the chosen board. A bug that a hunt has found is confirmed if its control passes the hunt's finding.
 """
 
 import argparse
@@ -23,6 +23,7 @@ import time
 from typing import NamedTuple
 
 import scenarios
+from ruamel.yaml import YAML
 
 SERVERS = scenarios.SCENARIOS / "servers"
 SERVER = "cluster.server"
@@ -47,14 +48,20 @@ class Bug(NamedTuple):
     points: list = range(100)
     # The label and the settings of a configuration that does not have the bug.
     control: tuple = ()
+    # The scenario with handwritten faults and its settings, if it is not bugs/NAME.yaml.
+    written: tuple = ()
+    # Whether a person must decide if a matching failure is this bug.
+    needs_review: bool = False
 
     @property
     def failure(self):
         """The regular expression that recognizes this bug."""
+        if self.pattern:
+            return self.pattern
         expected = scenarios.expectation(SERVERS / f"bugs/{self.name}.yaml")
         name = "linearizability violated" if expected.violation == "linearizable" else expected.violation
-        assert self.pattern or name, f"{self.name} needs a pattern or a named violation"
-        return self.pattern or re.escape(expected.message or name)
+        assert name, f"{self.name} needs a pattern or a named violation"
+        return re.escape(expected.message or name)
 
 
 class System(NamedTuple):
@@ -72,7 +79,7 @@ SINGLE = range(2, 6)
 # Hunts store "power: n1", and runs print "power of n1".
 POWER = "power(:| of) "
 ONE_POWER_LOSS = rf"(?!.*{POWER}.*{POWER}).*{POWER}n\d(?!,n)"
-SYSTEMS = [
+KNOWN_SYSTEMS = [
     System(
         "etcd",
         ("hunts/etcd",),
@@ -225,14 +232,73 @@ SYSTEMS = [
 ]
 
 
+HASHICORP = "https://github.com/hashicorp/raft/issues"
+HASHICORP_SYSTEM = System(
+    "hashicorp-raft",
+    ("protocol/hashicorp",),
+    [
+        Bug("hashicorp-695", f"{HASHICORP}/695", "agree violated"),
+        Bug("hashicorp-696", f"{HASHICORP}/696", "leadership transfer in progress"),
+        Bug("hashicorp-697", f"{HASHICORP}/697", "its installs changed"),
+    ],
+)
+
+
+def catalog(directory):
+    return YAML(typ="safe").load(SERVERS / directory / "bugs.yaml")
+
+
+def planted_systems():
+    """Returns one system for each planted defect. Any failure counts, because the correct server has none."""
+
+    def system(defect):
+        name = defect["name"]
+        selection = f"{SERVER}.environment.DEFECT={name}"
+        settings = [f"{key}={json.dumps(value)}" for key, value in defect.get("settings", {}).items()]
+        control = "the correct server", f"{SERVER}.environment.DEFECT=none"
+        bug = Bug(name, "", "failed", control=control, written=(f"protocol/written/{name}", selection))
+        return System(name, ("protocol/raft", selection, *settings), [bug])
+
+    return [system(defect) for defect in catalog("protocol")["defects"]]
+
+
+def unseen_systems(key):
+    """Returns the held-out systems. `key` selects their scenarios with or without invariants."""
+
+    def bug(entry):
+        # The catalog describes failures of invariants in prose.
+        patterns = [entry["pattern"]] if "pattern" in entry else []
+        if "invariant" in entry:
+            patterns.append("(agree|monotonic|durable|one-leader-per-term|consensus|catch_up) violated")
+        needs_review = "invariant" in entry or "condition" in entry
+        control = tuple(entry.get("control", ()))
+        return Bug(entry["name"], entry["report"], "|".join(patterns), control=control, needs_review=needs_review)
+
+    systems = catalog("unseen")["systems"]
+    return [System(each["name"], tuple(each[key]), [bug(entry) for entry in each["bugs"]]) for each in systems]
+
+
+BOARDS = {
+    "known": lambda: KNOWN_SYSTEMS,
+    "hashicorp": lambda: [HASHICORP_SYSTEM],
+    "planted": planted_systems,
+    "unseen": lambda: unseen_systems("invariants"),
+    "unseen-without-invariants": lambda: unseen_systems("hunt"),
+}
+
+
 def command(verb, scenario, *settings):
     return [arguments.faultline, verb, SERVERS / f"{scenario}.yaml", *(f"--set={each}" for each in settings)]
 
 
 def run(bug, *settings):
     """Runs a bug's scenario. Returns the exit code, and the output joined into one line."""
+    return run_scenario(*(bug.written or [f"bugs/{bug.name}"]), *settings)
+
+
+def run_scenario(scenario, *settings):
     done = subprocess.run(
-        command("run", f"bugs/{bug.name}", *settings) + ["--artifacts=none"], capture_output=True, text=True
+        command("run", scenario, *settings) + ["--artifacts=none"], capture_output=True, text=True
     )
     assert done.returncode in (0, 1, 2), done.stderr
     return done.returncode, " ".join(done.stdout.split())
@@ -248,7 +314,8 @@ def scenario_row(bug):
         ]
         is_expected = is_expected and 0 in codes and 1 not in codes
         remark = f"{name}: {codes.count(0)} of {CONTROL_SEEDS} pass"
-    return f"| [{bug.name}]({bug.report}) | {remark} |" + ("" if is_expected else " WRONG")
+    name = f"[{bug.name}]({bug.report})" if bug.report else bug.name
+    return f"| {name} | {remark} |" + ("" if is_expected else " WRONG")
 
 
 def cpu_seconds(process):
@@ -269,9 +336,37 @@ def stored_runs(store, skipped):
         return []
 
 
+def hunt_directory(system, mode, seed):
+    return arguments.out.resolve() / f"{system.name}-{mode}-{seed}"
+
+
+def hunt_command(system, mode, seed):
+    options = [f"--seed={seed}", "--jobs=1", f"--out={hunt_directory(system, mode, seed)}"]
+    if mode == "independent":
+        options.append("--independent")
+    return command("hunt", *system.hunt, *arguments.settings) + options
+
+
+def confirmation(system, mode, bug, hunts):
+    """Replays the findings of the first hunt that found the bug, with the bug's control."""
+    seed = next((index + 1 for index, state in enumerate(hunts) if first(bug, state) < math.inf), None)
+    if seed is None or not bug.control:
+        return "" if seed is None else "no control"
+    subprocess.run(hunt_command(system, mode, seed) + ["--runs=0", "--shrink=1ms"], capture_output=True)
+    label, *settings = bug.control
+    for file in sorted(hunt_directory(system, mode, seed).glob("finding-*.yaml")):
+        # Without its key `finding`, a scenario runs only with its own seed.
+        plain = file.with_name("replay.yaml")
+        plain.write_text(re.sub(r"(?m)^finding:.*\n", "", file.read_text()))
+        code, text = run_scenario(plain.with_suffix(""))
+        if code == 1 and re.search(bug.failure, text) and run_scenario(plain.with_suffix(""), *settings)[0] == 0:
+            return f"confirmed with {label}"
+    return "not confirmed"
+
+
 def hunt(system, mode, seed, seconds, bugs):
     """Starts or resumes a hunt, until it finds `bugs` or runs out of time. Returns its CPU time and failures."""
-    out = arguments.out / f"{system.name}-{mode}-{seed}"
+    out = hunt_directory(system, mode, seed)
     out.mkdir(parents=True, exist_ok=True)
     times, store = out / "times.json", out / "results.sqlite"
     state = json.loads(times.read_text()) if times.exists() else {"seconds": 0, "runs": 0, "failures": []}
@@ -281,11 +376,10 @@ def hunt(system, mode, seed, seconds, bugs):
 
     if is_over():
         return state
-    options = f"--seed {seed} --for 24h --jobs 1 --no-report --out {out}".split() + ["--independent"] * (
-        mode == "independent"
-    )
     seconds_in_runs = state["seconds"]
-    with subprocess.Popen(command("hunt", *system.hunt) + options, stderr=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(
+        hunt_command(system, mode, seed) + ["--for=24h", "--no-report"], stderr=subprocess.PIPE, text=True
+    ) as process:
         os.set_blocking(process.stderr.fileno(), False)
         while not is_over():
             time.sleep(0.2)
@@ -329,7 +423,9 @@ def measure(system, mode):
     # Without this check, PATH would fall back to Debian's version, which does not have the bugs.
     for directory in re.findall(r"/opt/[^/]+", " ".join(system.hunt)):
         assert os.path.isdir(directory), f"{directory} is missing; install scenarios/servers/bugs/*.yaml"
-    bugs, seconds = [bug for bug in system.bugs if bug.points], 60
+    bugs = [bug for bug in system.bugs if bug.points]
+    # Several hunts advance in turn, so that the slowest can stop early.
+    seconds = 60 if arguments.hunts > 1 else arguments.seconds
     while True:
         hunts = [
             hunt(system, mode, seed + 1, min(seconds, arguments.seconds), bugs) for seed in range(arguments.hunts)
@@ -347,7 +443,8 @@ def print_hunts(pool, systems):
         hunts = [jobs[system.name, mode].result() for mode in arguments.modes]
         for bug in filter(lambda bug: bug.points, system.bugs):
             seconds, cells = zip(*(median(bug, each) for each in hunts))
-            print(f"| {system.name} | {bug.name} | {' | '.join(cells)} |", flush=True)
+            remark = confirmation(system, arguments.modes[0], bug, hunts[0]) + " (review)" * bug.needs_review
+            print(f"| {system.name} | {bug.name} | {' | '.join(cells)} | {remark} |", flush=True)
             if len(seconds) == 2 and not all(each.startswith(">") for each in cells):
                 gains.append(seconds[1] / seconds[0])
     if gains:
@@ -366,7 +463,9 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("faultline")
     parser.add_argument("table", choices=["scenarios", "hunts"])
-    parser.add_argument("systems", nargs="*", metavar="system", help=", ".join(system.name for system in SYSTEMS))
+    parser.add_argument("systems", nargs="*", metavar="system", help="a system or bug in results/bugs.md")
+    parser.add_argument("--board", choices=BOARDS, default="known")
+    parser.add_argument("--set", action="append", default=[], dest="settings", help="a setting for all hunts")
     parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
     parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
     parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
@@ -378,11 +477,14 @@ if __name__ == "__main__":
     )
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     arguments = parser.parse_intermixed_args()
-    names = set(arguments.systems) or {system.name for system in SYSTEMS}
-    if unknown := names - {each.name for system in SYSTEMS for each in [system, *system.bugs]}:
-        parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug in results/bugs.md")
+    systems = BOARDS[arguments.board]()
+    if arguments.table == "scenarios" and arguments.board not in ["known", "planted"]:
+        parser.error("only the boards known and planted have a handwritten scenario for each bug")
+    names = set(arguments.systems) or {system.name for system in systems}
+    if unknown := names - {each.name for system in systems for each in [system, *system.bugs]}:
+        parser.error(f"found {min(unknown)}; expected a system or a bug of the board {arguments.board}")
     chosen = [
-        system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in SYSTEMS
+        system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in systems
     ]
     chosen = [system for system in chosen if system.bugs]
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as workers:

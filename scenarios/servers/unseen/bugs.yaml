@@ -5,7 +5,7 @@ systems:
     invariants:
       - unseen/pysyncobj-invariants
       - cluster.server.environment.VERSION=0.3.7
-      - 'expect=[safety, linearizable, {eventually: {command: bash /scenario/admin.sh members, within: 30s}}, {agree: {on: checksum, for_each: applied}}]'
+      - 'expect=[safety, linearizable, {eventually: {command: bash /scenario/admin.sh members, within: 30s}}, {agree: {value: checksum, for_each: applied}}]'
     bugs:
       - name: pysyncobj-131
         report: https://github.com/bakwc/PySyncObj/pull/131
@@ -25,7 +25,7 @@ systems:
     invariants:
       - unseen/pysyncobj-invariants
       - cluster.server.environment.VERSION=0.3.11
-      - 'expect=[safety, linearizable, {agree: {on: checksum, for_each: applied}}, {monotonic: {value: matched}}]'
+      - 'expect=[safety, linearizable, {agree: {value: checksum, for_each: applied}}, {monotonic: {value: matched}}]'
     bugs:
       - name: pysyncobj-167
         report: https://github.com/bakwc/PySyncObj/issues/167
@@ -47,7 +47,7 @@ systems:
     invariants:
       - unseen/pysyncobj-invariants
       - cluster.server.environment.VERSION=0.3.14
-      - 'expect=[safety, linearizable, {agree: {on: checksum, for_each: applied}}]'
+      - 'expect=[safety, linearizable, {agree: {value: checksum, for_each: applied}}]'
     bugs:
       - name: pysyncobj-194
         report: https://github.com/bakwc/PySyncObj/pull/194
