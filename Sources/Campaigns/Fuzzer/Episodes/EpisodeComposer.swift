@@ -111,7 +111,8 @@ final class EpisodeComposer {
       steps[index].endTrigger?.nth += distance
     }
     disruption[0].pause = lead
-    let waits = preparations.allSatisfy { $0.victim == nil } && !situation.hasReads && draws.happens(.disruptionWaits)
+    let waits =
+      preparations.allSatisfy { $0.victim == nil } && !situation.hasReads && draws.happens(.disruptionWaits)
     add(disruption, after: waits ? chooseWait(among: parts.routineEvents) : nil)
     if !usesAction { addWork(during: disruption[0]) }
   }

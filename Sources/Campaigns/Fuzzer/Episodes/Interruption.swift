@@ -50,7 +50,8 @@ extension EpisodeParts {
       return Interruption(event: .cluster(.elected), steps: [isBrief ? brief(step.action) : lasting])
     case .restart:
       let crash = outage(of: node, preferring: [.crash, .power])[0]
-      return Interruption(event: .value(ValueName.term), steps: [crash.action.isOutage ? brief(crash.action) : crash])
+      return Interruption(
+        event: .value(ValueName.term), steps: [crash.action.isOutage ? brief(crash.action) : crash])
     case .lateVotes:
       let delay = draws.time(reactionTime * 5 / 4, reactionTime * 2)
       // The requests leave before the cut, which then lets the other nodes elect another leader.

@@ -45,7 +45,9 @@ struct ProtocolHuntTests {
 
   @Test("`validate` rejects a varied setting that a hunt would reject")
   func invalidVariedSetting() throws {
-    let result = try Tool.run(["validate", "\(Self.directory)/raft.yaml", "--set", "hunt.vary={cluster.nodes: 3..5}"])
+    let result = try Tool.run([
+      "validate", "\(Self.directory)/raft.yaml", "--set", "hunt.vary={cluster.nodes: 3..5}",
+    ])
     #expect(result.status == 65)
     #expect(result.errors.contains("hunt.vary: cluster.nodes=5 changes the nodes"))
   }

@@ -78,7 +78,8 @@ package enum Chance: CaseIterable, Sendable {
     case .electionStorm: (1, 3, "An episode deposes the leader, and interrupts the elections that follow.")
     case .preparationBeforeStorm: (1, 3, "Such an episode begins with a preparation.")
     case .stormStrikesAtOnce: (2, 3, "An interruption comes at the very moment of the vote or the election.")
-    case .strikesAtCommit: (3, 4, "After new leaders were partitioned, the next one is partitioned at its first commit.")
+    case .strikesAtCommit:
+      (3, 4, "After new leaders were partitioned, the next one is partitioned at its first commit.")
     case .restartsInSlowNetwork: (1, 2, "The disruption in a slow network is a crash or a power loss.")
     case .reactions: (2, 3, "Reactions follow any other disruption.")
     case .reactionWaits: (3, 4, "A reaction waits for an event.")
@@ -90,8 +91,10 @@ package enum Chance: CaseIterable, Sendable {
     case .endsAtNextStep: (1, 3, "Any other outage ends when a later step begins.")
     case .repeatsAction: (1, 2, "An action is repeated before it has ended.")
     case .delaysIncoming: (3, 4, "Late messages are those to a node, instead of those from it.")
-    case .slowsRequestsFirst: (1, 2, "The node's requests are slow first, so that the late messages are their responses.")
-    case .intermittentDiskError: (1, 2, "A disk error in an episode fails only some operations, so that a retry can succeed.")
+    case .slowsRequestsFirst:
+      (1, 2, "The node's requests are slow first, so that the late messages are their responses.")
+    case .intermittentDiskError:
+      (1, 2, "A disk error in an episode fails only some operations, so that a retry can succeed.")
     case .holdsInFunction:
       (3, 4, "A thread is held in a function that only the leader calls, instead of at a system call.")
     case .otherCrashKind: (1, 8, "An opening episode uses a crash instead of a power loss, or the reverse.")

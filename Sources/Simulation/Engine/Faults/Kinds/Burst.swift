@@ -36,7 +36,9 @@ package struct Burst: HostFault {
     throw field.keyError("this fault requires the program '\(programName)'; remove the fault")
   }
 
-  package func name(_ hosts: Hosts) -> String { "burst of \(reads ? "reads" : "writes") to \(hosts.name(self.hosts))" }
+  package func name(_ hosts: Hosts) -> String {
+    "burst of \(reads ? "reads" : "writes") to \(hosts.name(self.hosts))"
+  }
 
   package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard let servers = targets.hosts(hosts), let clients = targets.hosts(.clients) else { return nil }
@@ -66,7 +68,9 @@ extension Burst: HuntedFault {
     -> [FaultAction]
   {
     let interval = max(.milliseconds(5), length / writesPerClient)
-    return [FaultAction(Burst(hosts: target, think: interval / 2, timeout: source.draws.time(interval, interval * 2)))]
+    return [
+      FaultAction(Burst(hosts: target, think: interval / 2, timeout: source.draws.time(interval, interval * 2)))
+    ]
   }
 }
 
