@@ -130,6 +130,11 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
   func value(_ name: String, of process: Int) -> String? { hosts[process].values.latest[name] }
   func lastError(of process: Int) -> String? { hosts[process].notReadyReason }
 
+  func isLagging(_ process: Int) -> Bool {
+    let host = hosts[process]
+    return !host.lifecycle.isExcused(process) && host.configuration.monitor.isLagging(process)
+  }
+
   func reseed(_ seed: UInt64) {
     for host in hosts { host.virtual?.reseed(avalanche(avalanche(seed) &+ UInt64(host.index) &+ 1)) }
   }

@@ -26,6 +26,8 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
   func lastError(of process: Int) -> String?
   /// Returns the text that a node's running server last reported for a value, such as its term.
   func value(_ name: String, of process: Int) -> String?
+  /// Returns whether a node is expected to catch up with the others, and has not done so since the last fault.
+  func isLagging(_ process: Int) -> Bool
   /// Reseeds the random numbers that the programs receive from now on.
   func reseed(_ seed: UInt64)
 

@@ -31,6 +31,8 @@ struct CatchUpCheck {
   private var roles: Set<String> = []
   /// The position that all nodes must reach, and the time at which the wait for them began.
   private var target: (number: ReportedNumber, text: String, name: String, since: Instant)?
+  /// The furthest position of any node when the last fault ended.
+  private var positionAtHeal: ReportedNumber?
   private var invalidText: String?
   private(set) var result: Result?
 
@@ -46,7 +48,20 @@ struct CatchUpCheck {
   }
 
   /// Forgets the repetitions so far, because a fault explains them.
-  mutating func observeFault() { for node in nodes.keys { nodes[node]?.repetitions = [:] } }
+  mutating func observeFault() {
+    for node in nodes.keys { nodes[node]?.repetitions = [:] }
+    positionAtHeal = furthestPosition
+  }
+
+  private var furthestPosition: ReportedNumber? { nodes.values.lazy.compactMap(\.position?.number).max() }
+
+  /// Whether a node is behind another one, and has nothing that was added after the last fault.
+  func isLagging(_ node: Int) -> Bool {
+    guard let position = nodes[node]?.position?.number, let furthestPosition, let positionAtHeal else {
+      return false
+    }
+    return position < furthestPosition && position <= positionAtHeal
+  }
 
   mutating func observe(_ observation: ValueObservation) {
     let values = observation.report.values

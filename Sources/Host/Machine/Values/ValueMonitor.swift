@@ -104,6 +104,8 @@ final class ValueMonitor {
     for index in rules.indices { rules[index].catchUps.changeEach { $0.observeFault() } }
   }
 
+  func isLagging(_ node: Int) -> Bool { rules.contains { $0.catchUps.contains { $0.isLagging(node) } } }
+
   /// Returns false while a node may still catch up.
   ///
   /// - Parameter limit: the time to wait, unless an expectation has its own.

@@ -71,16 +71,18 @@ extension Simulation {
       // A single success may be the late response to an operation from before the heal.
       let clients = processes.count - plan.nodes - plan.services
       let needed = max(clients, plan.workload == nil ? 0 : 1)
-      guard operations.outcomes.ok >= atHeal + UInt64(needed), (0..<plan.nodes).allSatisfy(isReady) else {
+      guard operations.outcomes.ok >= atHeal + UInt64(needed), (0..<plan.nodes).allSatisfy(hasRecovered) else {
         continue
       }
       countEvent(forArmedAt: position, on: nil)
     }
   }
 
-  private func isReady(_ index: Int) -> Bool {
-    let isAbsent = absent.contains { $0.index == index }
-    return isAbsent || isUp(index) && plan.system?.service(of: index) ?? .ready == .ready
+  private func hasRecovered(_ index: Int) -> Bool {
+    if absent.contains(where: { $0.index == index }) { return true }
+    guard isUp(index), let system = plan.system else { return isUp(index) }
+    // The next election would repair a stuck follower, and so hide it from the checks at the end of the run.
+    return system.service(of: index) == .ready && !system.isLagging(index)
   }
 
   /// Returns those of the named values that a node reports now.

@@ -43,6 +43,23 @@ struct ProtocolHuntTests {
     #expect(try run(file, defect: "none", "--set", faults).status == 0)
   }
 
+  @Test("The next episode waits for a stuck follower, which an election would repair")
+  func stuckFollower() throws {
+    try Tool.within { directory in
+      let written = try String(
+        contentsOfFile: "\(Self.directory)/written/D14-stale-rejection-obeyed.yaml", encoding: .utf8)
+      let election = "  - {then: 0s, when: recovered, for: 1s, partition: {isolate: leader}}\n"
+      let file = "\(directory)/stuck.yaml"
+      // A snapshot would also repair the follower.
+      let threshold = "cluster.server.environment.SNAPSHOT_THRESHOLD: 1000\n"
+      let text = written.replacing("../raft.yaml", with: "\(Self.directory)/raft.yaml") + election + threshold
+      try text.write(toFile: file, atomically: true, encoding: .utf8)
+      let stuck = try run(file, defect: "D14-stale-rejection-obeyed", "--set", "duration=8s")
+      #expect(stuck.text.contains("did not catch up"), "\(stuck.text)")
+      #expect(try run(file, defect: "none", "--set", "duration=8s").status == 0)
+    }
+  }
+
   @Test("`validate` rejects a varied setting that a hunt would reject")
   func invalidVariedSetting() throws {
     let result = try Tool.run([
