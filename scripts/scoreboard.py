@@ -31,6 +31,7 @@ ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redi
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
 JEPSEN = "https://jepsen.io/analyses"
 CONTROL_SEEDS = 3
+NO_EFFECT = "no fault was triggered|had no effect|found no target|never began|” failed on "
 MODES = ["guided", "independent"]
 
 
@@ -296,12 +297,18 @@ def run(bug, *settings):
     return run_scenario(*(bug.written or [f"bugs/{bug.name}"]), *settings)
 
 
-def run_scenario(scenario, *settings):
-    done = subprocess.run(
-        command("run", scenario, *settings) + ["--artifacts=none"], capture_output=True, text=True
-    )
+def run_scenario(scenario, *settings, output="text"):
+    options = ["--artifacts=none", f"--format={output}"]
+    done = subprocess.run(command("run", scenario, *settings) + options, capture_output=True, text=True)
     assert done.returncode in (0, 1, 2), done.stderr
     return done.returncode, " ".join(done.stdout.split())
+
+
+def passes_checks(scenario, *settings):
+    """Whether all checks hold in a run. Some faults of a finding that was not shrunk may have no effect."""
+    summary = json.loads(run_scenario(scenario, *settings, output="json")[1])
+    checks = [each for each in summary["expectations"] if not re.search(NO_EFFECT, each["detail"])]
+    return summary["verdict"] != "violation" and all(each["verdict"] == "held" for each in checks)
 
 
 def scenario_row(bug):
@@ -359,7 +366,7 @@ def confirmation(system, mode, bug, hunts):
         plain = file.with_name("replay.yaml")
         plain.write_text(re.sub(r"(?m)^finding:.*\n", "", file.read_text()))
         code, text = run_scenario(plain.with_suffix(""))
-        if code == 1 and re.search(bug.failure, text) and run_scenario(plain.with_suffix(""), *settings)[0] == 0:
+        if code == 1 and re.search(bug.failure, text) and passes_checks(plain.with_suffix(""), *settings):
             return f"confirmed with {label}"
     return "not confirmed"
 
