@@ -7,6 +7,10 @@ import FaultlineScenarios
 /// Converts recovery failures of real programs into findings. A failure is a violation unless the scenario, a
 /// client or an unfinished action may have caused it.
 struct LivenessEvaluator {
+  /// How long a part of the system must have kept working after a failed action, before the action no longer excuses
+  /// its failure. A removed member may go on to forward requests until its election timeout.
+  private static let timeToClearAction = Nanoseconds.seconds(5)
+
   private let run: Run
   private let clients: ClientMeasures
   private let processes: ProcessReport?
@@ -55,7 +59,7 @@ struct LivenessEvaluator {
       return Finding(name: Finding.service, outcome: .inconclusive, detail: reason)
     }
     let misconfiguration = failure.hasWorked || worksWithoutFaults ? nil : "it never worked, so check the scenario"
-    guard let alternativeCause = failure.alternativeCause ?? unfinishedActionCause ?? misconfiguration else {
+    guard let alternativeCause = failure.alternativeCause ?? actionCause(of: failure) ?? misconfiguration else {
       return Finding(violated: failure.check.rawValue, detail: failure.detail, cause: failure.cause)
     }
     return Finding(
@@ -85,6 +89,15 @@ struct LivenessEvaluator {
   // MARK: Unfinished actions
 
   private var unfinishedActionCause: String? { interrupted.first.map(Self.alternativeCause) }
+
+  /// Many actions fail during faults, so they would hide most liveness bugs if each of them counted until the end.
+  private func actionCause(of failure: SettleReport.Failure) -> String? {
+    let ends = occurrences.filter { $0.failure != nil }.map { $0.until ?? clients.end }
+    guard let lastEnd = ends.max(), let lastWorkedAt = failure.lastWorkedAt,
+      lastWorkedAt >= lastEnd + Self.timeToClearAction
+    else { return unfinishedActionCause }
+    return nil
+  }
 
   private static func alternativeCause(for action: InterruptedAction) -> String {
     "the cause may be an unfinished action: \(action.sentence)"

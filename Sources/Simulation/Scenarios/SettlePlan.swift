@@ -73,6 +73,8 @@ package struct SettleReport: Sendable {
     /// Whether the part of the system that failed to recover had worked earlier in the run. If it never worked, the
     /// scenario may be misconfigured.
     package let hasWorked: Bool
+    /// The start of the last successful operation of that part; nil if it is unknown.
+    package var lastWorkedAt: Instant?
     /// An alternative explanation for the failure that does not blame the servers; nil if there is none.
     package var alternativeCause: String?
 

@@ -138,6 +138,7 @@ struct ProbeQueue {
       + "the last error was: \(outcome.error ?? "none")"
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
     var failure = SettleReport.Failure(.serviceRecovers, detail, cause: outcome.error ?? "", hasWorked: hasWorked)
+    failure.lastWorkedAt = ledger[entry.subject].success?.invokedAt
     if ServiceLedger.isLockTaken(operation, outcome) {
       failure.alternativeCause = "a client may still hold the lock"
     }

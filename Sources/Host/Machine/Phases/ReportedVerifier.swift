@@ -97,6 +97,7 @@ final class ReportedVerifier: ServiceVerifier {
     var failure = SettleReport.Failure(
       .serviceRecovers, hosts[0].secrets.sanitized(detail),
       cause: hosts[0].secrets.sanitized(last.outcome?.error ?? ""), hasWorked: ledger[subject].hasWorked)
+    failure.lastWorkedAt = ledger[subject].success?.invokedAt
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)
     let hasDialed = ledger.lastDials[last.client].map { $0 >= context.healedAt } ?? false

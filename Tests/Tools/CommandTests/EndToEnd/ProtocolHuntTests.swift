@@ -60,6 +60,19 @@ struct ProtocolHuntTests {
     }
   }
 
+  @Test(
+    "A failed action excuses an outage, unless the cluster has kept working long after it",
+    arguments: [("2500ms", Int32(2)), ("8s", 1)])
+  func failedAction(outage: String, status: Int32) throws {
+    let faults = """
+      faults=[{at: 2s, for: 100ms, run: {nodes: n1, command: 'false'}}, \
+      {at: \(outage), for: 100ms, signal: {nodes: all, name: STOP}}]
+      """
+    let file = "\(Self.directory)/raft.yaml"
+    let result = try run(file, defect: "none", "--set", faults, "--set", "duration=12s", "--set", "expect=[safety]")
+    #expect(result.status == status, "\(result.text)")
+  }
+
   @Test("`validate` rejects a varied setting that a hunt would reject")
   func invalidVariedSetting() throws {
     let result = try Tool.run([
