@@ -267,11 +267,8 @@ def unseen_systems(key):
     """Returns the held-out systems. `key` selects their scenarios with or without invariants."""
 
     def bug(entry):
-        # The catalog describes failures of invariants in prose.
-        patterns = [entry["pattern"]] if "pattern" in entry else []
-        if "invariant" in entry:
-            patterns.append("(agree|monotonic|durable|one-leader-per-term|consensus|catch_up) violated")
-        needs_review = "invariant" in entry or "condition" in entry
+        patterns = [entry[key] for key in ["pattern", "invariant_pattern"] if key in entry]
+        needs_review = "condition" in entry
         control = tuple(entry.get("control", ()))
         return Bug(entry["name"], entry["report"], "|".join(patterns), control=control, needs_review=needs_review)
 

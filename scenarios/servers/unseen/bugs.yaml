@@ -31,6 +31,7 @@ systems:
         report: https://github.com/bakwc/PySyncObj/issues/167
         description: Responses to entries that were sent twice lower the leader's match index.
         invariant: The value `matched` falls.
+        invariant_pattern: “matched” fell
         control: [0.3.12, cluster.server.environment.VERSION=0.3.12]
         reproduced: values
       - name: pysyncobj-169
@@ -38,6 +39,7 @@ systems:
         description: A leader commits entries of older terms by counting replicas.
         pattern: ^(?!.*\b(crash|stop|restart|upgrade|signal)).*linearizability violated
         invariant: Two nodes have different checksums for one applied index, and no node has restarted.
+        invariant_pattern: ^(?!.*\b(crash|stop|restart|upgrade|signal)).*“checksum” differs
         condition: The leader changed at least three times, and the shrunk finding has no membership change.
         control: [0.3.12, cluster.server.environment.VERSION=0.3.12]
         reproduced: false
@@ -65,6 +67,7 @@ systems:
         description: The term and the vote are not stored, so an outdated node can overwrite committed entries after restarts.
         pattern: linearizability violated.*\b(crash|stop|restart|upgrade|signal)
         invariant: After a restart, the term falls, a term has two leaders, or the checksums differ.
+        invariant_pattern: (“term” fell|has two leaders|“checksum” differs).*\b(crash|stop|restart|upgrade|signal)
         control: [0.3.16, cluster.server.environment.VERSION=0.3.16]
         reproduced: true
 
@@ -76,6 +79,7 @@ systems:
         report: https://github.com/zhebrak/raftos/issues/25
         description: A delayed response lowers the leader's match index.
         invariant: The value `matched` falls.
+        invariant_pattern: “matched” fell
         reproduced: values
       - name: raftos-27
         report: https://github.com/zhebrak/raftos/issues/27
@@ -95,6 +99,7 @@ systems:
         description: A follower that receives a delayed request erases matching entries, even committed ones.
         pattern: linearizability violated|message storm
         invariant: The commit index of a follower falls without a restart, or the checksums differ.
+        invariant_pattern: monotonic violated.*“commit” fell|“checksum” differs
         condition: Before the failure, the output shows a commit index that falls without a restart, or an IndexError.
         reproduced: true
       - name: raftos-30
@@ -113,6 +118,7 @@ systems:
         description: A leader commits entries of older terms by counting replicas.
         pattern: ^(?!.*\b(power|damage|wipe|io_error|full|failure)\b).*(libraft shut down|linearizability violated)
         invariant: Two nodes have different checksums for one applied index.
+        invariant_pattern: “checksum” differs
         condition: The shrunk finding has no membership change, disk error or power loss, and three leader changes.
         reproduced: true
       - name: libraft-250
@@ -141,6 +147,7 @@ systems:
         description: A candidate campaigns with unwritten entries but without their configuration, so a term has two leaders.
         pattern: (libraft shut down|linearizability violated).*admin.sh (standby|remove)
         invariant: A term has two leaders.
+        invariant_pattern: has two leaders
         condition: The shrunk finding has a membership change, and its output shows two leaders in one term.
         reproduced: false
 
