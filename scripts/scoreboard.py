@@ -356,6 +356,8 @@ def confirmation(system, mode, bug, hunts):
     seed = next((index + 1 for index, state in enumerate(hunts) if first(bug, state) < math.inf), None)
     if seed is None or not bug.control:
         return "" if seed is None else "no control"
+    if arguments.no_controls:
+        return "control not run"
     subprocess.run(hunt_command(system, mode, seed) + ["--runs=0", "--shrink=1ms"], capture_output=True)
     label, *settings = bug.control
     for file in sorted(hunt_directory(system, mode, seed).glob("finding-*.yaml")):
@@ -470,6 +472,7 @@ if __name__ == "__main__":
     parser.add_argument("systems", nargs="*", metavar="system", help="a system or bug in results/bugs.md")
     parser.add_argument("--board", choices=BOARDS, default="known")
     parser.add_argument("--set", action="append", default=[], dest="settings", help="a setting for all hunts")
+    parser.add_argument("--no-controls", action="store_true", help="do not replay the findings with their controls")
     parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
     parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
     parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
