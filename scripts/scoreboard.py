@@ -31,7 +31,7 @@ ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redi
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
 JEPSEN = "https://jepsen.io/analyses"
 CONTROL_SEEDS = 3
-NO_EFFECT = "no fault was triggered|had no effect|found no target|never began|” failed on "
+NO_EFFECT = "no fault was triggered|had no effect|found no target|did not begin|” failed on "
 MODES = ["guided", "independent"]
 
 
