@@ -81,7 +81,8 @@ bool reaches_probe(thread *self) {
   write_code(self, registers.rip, probe->original);
   // Also remove the probe from the parent, or every later child of a forking server would inherit it.
   const process *parent = self->process->parent;
-  const thread *forker = find_probe(parent, registers.rip) == probe ? find_thread(machine, parent->virtual_pid) : NULL;
+  const thread *forker =
+    find_probe(parent, registers.rip) == probe ? find_thread(machine, parent->virtual_pid) : NULL;
   if (forker) patch_memory(forker, registers.rip, &probe->original, 1);
   machine->observer.on_probe(machine->observer.context, probe);
   return true;
