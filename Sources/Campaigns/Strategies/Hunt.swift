@@ -333,7 +333,8 @@ private final class HuntSearch: Strategy {
       lines += missed.sorted().map { "\(file.name) \($0)\n" }.joined()
     }
     guard !counts.isEmpty else {
-      let isExpected = baseline.files != nil && fuzzer.isGuided
+      let ignoresFunctions = target.points[0].plan.ignoredSignals.contains(.function)
+      let isExpected = baseline.files != nil && fuzzer.isGuided && !ignoresFunctions
       return [behaviors]
         + (isExpected
           ? ["Function coverage is unavailable, because it requires native executables with symbols."] : [])

@@ -188,8 +188,7 @@ struct FileBytes: Sendable {
     let isOld = self[start, 4] == 0xFFFF_FFFA
     let size: UInt64 = isOld ? 8 : 4
     let fields: UInt64 = isOld ? start &+ 24 : start &+ 32
-    let code =
-      isOld ? 0 : self[start &+ 24] != 0 ? self[start &+ 24] : sections.first { $0.name == ".text" }?.address ?? 0
+    let code = isOld ? 0 : goCodeStart(table: start, sections)
     let names = start &+ self[fields]
     let table = start &+ self[fields &+ 32]
     return (0..<min(self[start &+ 8], UInt64(data.count) / 8)).compactMap { number in
@@ -197,6 +196,17 @@ struct FileBytes: Sendable {
       let name = text(at: names &+ self[table &+ self[at &+ size, size] &+ size, 4])
       return function(name, from: code &+ self[at, size], to: code &+ self[at &+ 2 * size, size])
     }
+  }
+
+  /// Returns the address of Go's first function. An external linker puts C code before it in `.text`.
+  private func goCodeStart(table: UInt64, _ sections: [Section]) -> UInt64 {
+    let fieldInHeader: UInt64 = 24
+    // Since Go 1.26, the header field is zero, and only `moduledata.text` has the address.
+    let fieldInModule: UInt64 = 176
+    let module = sections.first { $0.name == ".go.module" }
+    let text = sections.first { $0.name == ".text" }
+    let candidates = [self[table &+ fieldInHeader], module.map { self[$0.offset &+ fieldInModule] }, text?.address]
+    return candidates.compactMap(\.self).first { $0 != 0 } ?? 0
   }
 
   /// Returns the file offset of Go's function table, which an external linker may have merged into another section.

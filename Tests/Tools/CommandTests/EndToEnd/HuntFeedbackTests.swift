@@ -87,6 +87,49 @@ struct HuntFeedbackTests {
     #expect(result.status == 0 && result.errors.contains("falls back to --independent"), "\(result.text)")
   }
 
+  @Test("Coverage includes the functions of a shared library")
+  func sharedLibrary() throws {
+    let setup = "cc -shared -fPIC -o libstore.so /scenario/store.c && cc /scenario/main.c ./libstore.so"
+    let workspace = try Workspace(
+      "nodes: 1, server: {setup: '\(setup)', command: ./a.out}",
+      files: [
+        "store.c": "void recover(void) {} void compact(void) {}",
+        "main.c": "int pause(void); void recover(void); int main(void) { recover(); return pause(); }",
+      ])
+    let result = try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--out", "h")
+    #expect(result.text.contains("1 of 2 in libstore.so"), "\(result.text)")
+  }
+
+  @Test("A hunt does not learn from an ignored signal", arguments: [("[line]", false), ("[function]", true)])
+  func ignoredSignal(signals: String, learnsLines: Bool) throws {
+    try Tool.within { directory in
+      let setting = "hunt.ignore_signals=\(signals)"
+      let result = try hunt("line", "--runs", "8", "--set", setting, "--shrink", "1ms", "--out", "h", in: directory)
+      let records = try Tool.records(in: "\(directory)/h").joined()
+      #expect(records.contains(#""kind":"line""#) == learnsLines)
+      #expect(!result.text.contains("coverage is unavailable"), "\(result.text)")
+    }
+  }
+
+  @Test("Functions are found in the table of Go 1.26, whose header does not say where the code starts")
+  func goFunctionTable() throws {
+    // As after external linking, the C runtime precedes the first Go function in `.text`.
+    let source = #"""
+      #include <unistd.h>
+      void step(void);
+      asm(".text; step: nop; nop; ret; end:"
+          ".section .gopclntab, \"a\"; .balign 8; header: .quad 0x08010000FFFFFFF1, 1, 0, 0, names - header, 0, 0, 0, table - header;"
+          "names: .asciz \"main.step\"; .balign 8; table: .long 0, entry - table, end - step, 0; entry: .long 0, 0;"
+          ".section .go.module, \"aw\"; .zero 176; .quad step; .text");
+      int main(void) { sleep(1); step(); write(1, "stepped\n", 8); return pause(); }
+      """#
+    let workspace = try Workspace(
+      "nodes: 1, server: {setup: cc -s -no-pie /scenario/a.c, command: ./a.out}",
+      "faults: [{when: {function: main.step}, for: 100ms, crash: n1}]", files: ["a.c": source])
+    let result = try workspace.faultline("run", "run.yaml", "--out", "out")
+    #expect(result.status == 0, "\(result.text)")
+  }
+
   @Test("A hunt stops immediately if the server does not start")
   func noStart() throws {
     try Tool.within { directory in
