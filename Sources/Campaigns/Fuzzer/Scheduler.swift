@@ -1,7 +1,7 @@
 import FaultlineEngine
 import FaultlineScenarios
 
-/// Decides what each run of a search tries: a sweep point, and there a pattern, a corpus entry or new faults. The
+/// Decides what each run of a search tries: a sweep point, and there an opening, a corpus entry or new faults. The
 /// decision depends only on the corpora, the seed and the run's number.
 package struct Scheduler {
   /// The number of tries after which mutation has half of its initial share of the runs.
@@ -16,7 +16,7 @@ package struct Scheduler {
 
   private let points: [HuntPoint]
   private let seed: UInt64
-  /// The patterns with which a hunt begins: the odd-numbered runs use the first list, and the others the second.
+  /// The runs with which a hunt begins: opening episodes for odd numbers, and healing patterns for even ones.
   private let openings: [[(point: Int, recipe: FuzzJob.Recipe)]]
 
   package init(_ points: [HuntPoint], seed: UInt64) {
@@ -30,7 +30,7 @@ package struct Scheduler {
     let healing = HealingPattern.allCases.flatMap { pattern in
       points.indices.filter { pattern.isPossible(at: points[$0]) }.map { ($0, FuzzJob.Recipe.healing(pattern)) }
     }
-    // A simulated program is checked at every step, so many random faults reveal more than a few patterns.
+    // A simulated program is checked at every step, so many random faults reveal more than a few episodes.
     openings = [points[0].isReal ? episodes : Array(episodes.prefix(1)), healing]
   }
 
@@ -47,9 +47,9 @@ package struct Scheduler {
     var job = FuzzJob(
       number: number, point: point, opening?.recipe ?? entry.map { .mutation($0) } ?? .random, seed: draws.word())
     job.knowledge = corpora == nil ? nil : corpus.knowledge
-    // A bug of the first start would otherwise end most runs. The first pattern at each point looks for such bugs.
-    let isFirstPattern = !rank.isMultiple(of: 2) && rank / 2 < points.count
-    job.isStartDurable = !isFirstPattern && !draws.happens(.freshStart)
+    // A bug of the first start would otherwise end most runs. The first opening at each point looks for such bugs.
+    let isFirstOpening = !rank.isMultiple(of: 2) && rank / 2 < points.count
+    job.isStartDurable = !isFirstOpening && !draws.happens(.freshStart)
     if opening == nil { job.avoidedKinds = kindsToAvoid(in: corpus, at: points[point], draws) }
     return job
   }

@@ -191,7 +191,10 @@ final class TrialCampaign {
       listed.contains { $0.id == finding.id && $0.scenario == finding.scenario && $0.status == finding.status }
     }
     if !findingOptions.updatesFile, !isRecorded {
-      report.reminder = "\(listPath) is out of date. Replace it with \(copy), or pass --update-findings."
+      report.reminder =
+        FileManager.default.fileExists(atPath: listPath)
+        ? "\(listPath) is out of date. Replace it with \(copy), or pass --update-findings."
+        : "To track the findings across versions, copy \(copy) to \(listPath), or pass --update-findings."
     }
     try report.write(to: options.directory)
     options.log("The report is \(options.directory)/\(HTMLReportFile.name).")

@@ -58,6 +58,7 @@ struct FindingTests {
     let project = try Project()
     try project.build("STALE_LOCK", "WRONG_OFFSET", "NO_SYNC")
     #expect(try project.hunt(runs: 30) == (1, [lock: "new", "unknown-value": "new", "lost-write": "new"]))
+    #expect(try project.read("out/summary.md").contains("To track the findings across versions, copy"))
     try project.accept(lock, "unknown-value")
     #expect(try project.hunt(runs: 0) == (1, [lock: "accepted", "unknown-value": "accepted", "lost-write": "new"]))
     #expect(try project.read("out/junit.xml").contains(#"name="lost-write""#))
