@@ -36,6 +36,20 @@ struct HostLimitTests {
     #expect(run.lines == ["True", "True", "True", "True"])
   }
 
+  @Test("Two threads that read the clock get different times, because programs seed random generators with them")
+  func distinctClockReads() throws {
+    let run = try ServerRun(
+      """
+      import threading, time
+      times = []
+      threads = [threading.Thread(target=lambda: times.extend([time.time_ns(), time.time_ns()])) for _ in range(4)]
+      for thread in threads: thread.start()
+      for thread in threads: thread.join()
+      print(len(set(times)))
+      """)
+    #expect(run.lines == ["8"])
+  }
+
   @Test("Process IDs and start times differ between nodes and seeds, and the clocks agree")
   func individuality() throws {
     let program = "import time; print(os.getpid(), time.time(), time.monotonic(), int(time.time()))"
