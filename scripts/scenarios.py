@@ -7,6 +7,7 @@ Scenarios declare both with top-level keys:
     expected_verdict: {violation: linearizable, message: overwritten, seeds: 1..10}
 
 A conda package named `pypi:NAME==VERSION` is a Python library, which pip installs into the directory instead.
+One named `sid:NAME` is a package of Debian unstable, which is unpacked into the directory without its dependencies.
 
 `expected_verdict` can also be `pass` (the default), `violation` or `inconclusive`. With `seeds`, at least one seed
 must show the violation. A scenario also requires the packages of the scenario that it extends, and inherits its
@@ -100,7 +101,10 @@ def install_commands(files):
         if os.path.isdir(prefix):
             continue
         libraries = {package for package in packages if package.startswith("pypi:")}
-        if programs := sorted(packages - libraries):
+        unstable = {package for package in packages if package.startswith("sid:")}
+        if names := sorted(package.removeprefix("sid:") for package in unstable):
+            yield ["sh", str(SCENARIOS.parent / "scripts/unpack_debian.sh"), "sid", prefix, *names]
+        if programs := sorted(packages - libraries - unstable):
             yield ["micromamba", "create", "-qy", "--channel", "conda-forge", "--prefix", prefix, *programs]
         if names := sorted(library.removeprefix("pypi:") for library in libraries):
             yield [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", prefix, *names]
