@@ -3,6 +3,7 @@
 # Unpacks packages of another Debian suite into a new directory, without their dependencies. The system's own packages
 # and package lists stay unchanged.
 set -eu
+[ $# -ge 3 ] || { echo "usage: $0 SUITE DIRECTORY PACKAGE..." >&2; exit 64; }
 suite=$1
 directory=$2
 shift 2

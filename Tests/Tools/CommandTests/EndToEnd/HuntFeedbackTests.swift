@@ -113,7 +113,8 @@ struct HuntFeedbackTests {
 
   @Test("Functions are found in the table of Go 1.26, whose header does not say where the code starts")
   func goFunctionTable() throws {
-    // As after external linking, the C runtime precedes the first Go function in `.text`.
+    // As after external linking, the C runtime precedes the first Go function in `.text`. The trigger is armed after
+    // startup, so that a breakpoint in the C runtime cannot fire it.
     let source = #"""
       #include <unistd.h>
       void step(void);
@@ -125,7 +126,7 @@ struct HuntFeedbackTests {
       """#
     let workspace = try Workspace(
       "nodes: 1, server: {setup: cc -s -no-pie /scenario/a.c, command: ./a.out}",
-      "faults: [{when: {function: main.step}, for: 100ms, crash: n1}]", files: ["a.c": source])
+      "faults: [{at: 500ms, when: {function: main.step}, for: 100ms, crash: n1}]", files: ["a.c": source])
     let result = try workspace.faultline("run", "run.yaml", "--out", "out")
     #expect(result.status == 0, "\(result.text)")
   }
