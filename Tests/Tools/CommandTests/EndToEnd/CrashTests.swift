@@ -242,14 +242,19 @@ struct CrashTests {
   func search() throws {
     let scenario = try #require(Self.stores) + "/general.yaml"
     try Tool.within { directory in
-      let defect = ["--set", "cluster.server.environment.DEFECT=remove-then-rename"]
+      // A power loss can expose this bug long after the two calls, so only a crash needs a trigger.
+      let settings = [
+        "--set", "cluster.server.environment.DEFECT=remove-then-rename", "--set", "duration=300ms",
+        "--set", "faults=[{every: 40ms..80ms, between: [10ms, 260ms], one_of: [{crash: n1, for: 2ms}]}]",
+      ]
       let seed = try #require(
         (1...20).first {
-          try Tool.run(["run", scenario, "--seed", "\($0)", "--artifacts", "none"] + defect, in: directory).status
+          try Tool.run(["run", scenario, "--seed", "\($0)", "--artifacts", "none"] + settings, in: directory).status
             == 1
         })
+      // The search must end by itself, because the result at a time limit depends on the load of the machine.
       _ = try Tool.run(
-        ["shrink", scenario, "--seed", "\(seed)", "--out", "small.yaml", "--for", "10s"] + defect, in: directory)
+        ["shrink", scenario, "--seed", "\(seed)", "--out", "small.yaml", "--for", "5m"] + settings, in: directory)
       #expect(try String(contentsOfFile: "\(directory)/small.yaml", encoding: .utf8).contains("when: {"))
       #expect(try Tool.run("run", "small.yaml", "--twice", in: directory).status == 1)
     }
