@@ -15,6 +15,8 @@ cluster:
     environment:
       PATH: /opt/etcd-sid/usr/bin:/usr/bin:/bin
       ETCD_SNAPSHOT_COUNT: 100
+      # With the default of 5,000 entries, no follower in such a short run would need a snapshot.
+      ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES: 5
       ETCD_PRE_VOTE: 'true'
     ready: {line: ready to serve client requests}
     metrics: {port: 2379}
