@@ -33,6 +33,9 @@ JEPSEN = "https://jepsen.io/analyses"
 CONTROL_SEEDS = 3
 NO_EFFECT = "no fault was triggered|had no effect|found no target|did not begin|” failed on "
 MODES = ["guided", "independent"]
+# The mode `without-line` is a guided hunt that ignores the signal `line`.
+SIGNALS = ["call", "state", "line", "function", "progress", "remediation", "aim"]
+SIGNAL_MODES = [f"without-{signal}" for signal in SIGNALS]
 
 
 def version(directory):
@@ -263,6 +266,19 @@ def planted_systems():
     return [system(defect) for defect in catalog("protocol")["defects"]]
 
 
+def small_systems():
+    """Returns one system for each defect of the single-node test programs. Any failure counts."""
+
+    def system(name, *hunt):
+        bug = Bug(name, "", "failed", control=("the fixed version", f"{SERVER}.environment.TWIN=twin"))
+        return System(name, (*hunt, f"{SERVER}.environment.DEFECT={name}"), [bug])
+
+    store_defects = subprocess.check_output([SERVERS / "crashes/bin/store"], text=True).split()
+    return [system(name, "hunts/windows") for name in ["file", "recovery", "line", "function", "guidance"]] + [
+        system(name, "crashes/general") for name in store_defects
+    ]
+
+
 def unseen_systems(key):
     """Returns the held-out systems. `key` selects their scenarios with or without invariants."""
 
@@ -280,6 +296,7 @@ BOARDS = {
     "known": lambda: KNOWN_SYSTEMS,
     "hashicorp": lambda: [HASHICORP_SYSTEM],
     "planted": planted_systems,
+    "small": small_systems,
     "unseen": lambda: unseen_systems("invariants"),
     "unseen-without-invariants": lambda: unseen_systems("hunt"),
 }
@@ -348,6 +365,8 @@ def hunt_command(system, mode, seed):
     options = [f"--seed={seed}", "--jobs=1", f"--out={hunt_directory(system, mode, seed)}"]
     if mode == "independent":
         options.append("--independent")
+    if mode in SIGNAL_MODES:
+        options.append(f"--set=hunt.ignore_signals=[{mode.removeprefix('without-')}]")
     return command("hunt", *system.hunt, *arguments.settings) + options
 
 
@@ -444,17 +463,20 @@ def measure(system, mode):
 
 def print_hunts(pool, systems):
     jobs = {(each.name, mode): pool.submit(measure, each, mode) for each in systems for mode in arguments.modes}
-    gains = []
+    gains = {mode: [] for mode in arguments.modes[1:]}
     for system in systems:
         hunts = [jobs[system.name, mode].result() for mode in arguments.modes]
         for bug in filter(lambda bug: bug.points, system.bugs):
             seconds, cells = zip(*(median(bug, each) for each in hunts))
             remark = confirmation(system, arguments.modes[0], bug, hunts[0]) + " (review)" * bug.needs_review
             print(f"| {system.name} | {bug.name} | {' | '.join(cells)} | {remark} |", flush=True)
-            if len(seconds) == 2 and not all(each.startswith(">") for each in cells):
-                gains.append(seconds[1] / seconds[0])
-    if gains:
-        print(f"\nFor {len(gains)} bugs, guided hunts are {statistics.geometric_mean(gains):.2f} times as fast.")
+            for mode, other_seconds, other_cell in zip(arguments.modes[1:], seconds[1:], cells[1:]):
+                if not (cells[0].startswith(">") and other_cell.startswith(">")):
+                    gains[mode].append(other_seconds / seconds[0])
+    for mode, factors in gains.items():
+        if factors:
+            factor = statistics.geometric_mean(factors)
+            print(f"\nFor {len(factors)} bugs, {mode} takes {factor:.2f} times as long as {arguments.modes[0]}.")
 
 
 def print_scenarios(pool, systems):
@@ -475,7 +497,7 @@ if __name__ == "__main__":
     parser.add_argument("--no-controls", action="store_true", help="do not replay the findings with their controls")
     parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
     parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
-    parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
+    parser.add_argument("--modes", nargs="+", choices=MODES + SIGNAL_MODES, default=MODES)
     parser.add_argument(
         "--out",
         type=pathlib.Path,

@@ -247,9 +247,8 @@ private final class HuntSearch: Strategy {
       &strategy, subject: target.subject
     ) { [self] in
       let ledger = trials.stored.ledger
-      let counts = [
-        (ledger.runs.count, "run"), (fuzzer.behaviorCount, "behavior"), (ledger.findings.count, "finding"),
-      ]
+      let behaviors = fuzzer.behaviorCount > 0 ? [(fuzzer.behaviorCount, "behavior")] : []
+      let counts = [(ledger.runs.count, "run")] + behaviors + [(ledger.findings.count, "finding")]
       line.show(
         "\(HumanFormat.duration(start.elapsed.count)): "
           + counts.map { HumanFormat.count(UInt64($0), $1) }.joined(separator: ", "))
@@ -319,6 +318,8 @@ private final class HuntSearch: Strategy {
   private func coverageNotices() throws -> [String] {
     guard !failsBeforeFaults else { return [] }
     let seen = Set(baselineBehaviors + trials.stored.ledger.runs.flatMap { $0.record.feedback?.behaviors ?? [] })
+    // A simulated program has no behaviors unless it heals itself.
+    guard !seen.isEmpty || baseline.files != nil else { return [] }
     let behaviors =
       "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(baselineBehaviors.count) of them without faults."
     var counts: [String] = []

@@ -34,11 +34,6 @@ package struct HuntPlan: Hashable, Sendable {
 /// A kind of feedback from earlier runs that guides a hunt.
 package enum HuntSignal: String, CaseIterable, Codable, Sendable {
   case call, line, function, progress
-  /// A node sends a message while it has unsynced disk changes.
-  case unsynced
-  /// A rare event, together with the order of magnitude of how often it occurred. The times at which it occurred
-  /// are not recorded.
-  case mark
   /// A step of a remediation, together with the kinds of the faults that are active.
   case remediation
   /// A change of a node's role, term, snapshot or members, together with how its values relate to those of the others.

@@ -42,12 +42,8 @@ struct FeatureExtractor {
         action: isAction ? Self.hash(fault.action.fault.name(point.space.hosts)) : nil)
     }
     addObservations()
-    addUnsyncedSends()
     addLines()
     if point.group != nil, !point.plan.targetsMinority { addRemediations() }
-    for mark in result.marks where mark.count > 0 {
-      add(.mark, Self.hash(mark.name) &+ UInt64(mark.count.leadingZeroBitCount), at: nil)
-    }
   }
 
   private mutating func addObservations() {
@@ -83,39 +79,6 @@ struct FeatureExtractor {
     let priority: Double? = isIdle ? 1 : call == .rename || action != nil ? 12 : nil
     let moment = count(trigger.hash, at: observation.at, on: observation.process)
     add(.call, behavior, at: moment, trigger: trigger.site, priority: priority)
-  }
-
-  /// Records the messages that a node sent while it had unsynced disk changes. Such messages may acknowledge data
-  /// that a power loss would discard. Because briefly unsynced changes are common, separate behaviors are recorded
-  /// for changes that stay unsynced for a long time or on several nodes at once.
-  private mutating func addUnsyncedSends() {
-    var open: [Int: (change: Instant, send: Instant?)] = [:]
-    let longestSync = result.scenario.disks.base.sync.limit
-    func close(_ process: Int, at end: Instant) {
-      guard let (change, send) = open.removeValue(forKey: process), let send else { return }
-      let others = open.values.count { $0.send != nil }
-      let isLong = end - change > longestSync * 3
-      let behavior = Self.hash("unsynced \(isLong) \(send == change) \(min(others, 2))")
-      add(.unsynced, behavior, at: moment(max(send, end - longestSync * 2), on: process))
-    }
-    var crashes = result.recording.faults.flatMap(\.occurrences).filter {
-      ["crash", "power"].contains($0.action?.kind)
-    }
-    crashes.sort { $0.from > $1.from }
-    for observation in result.observations {
-      guard case .call(let call, _) = observation.event else { continue }
-      while let crash = crashes.last, crash.from < observation.at {
-        for host in crashes.removeLast().hosts { open[host.index] = nil }
-      }
-      let last = open[observation.process]
-      switch call {
-      case .sync: close(observation.process, at: observation.at)
-      case .send: open[observation.process]?.send = last?.send ?? observation.at
-      default: open[observation.process] = last ?? (observation.at, nil)
-      }
-    }
-    // Data that is never synced can be lost at any time, but only an early loss leaves time to observe it.
-    for process in open.keys.sorted() { close(process, at: .zero + (result.end - Instant.zero) / 3) }
   }
 
   /// Records each kind of log line, separately for leaders and for nodes that have restarted.
@@ -173,7 +136,7 @@ struct FeatureExtractor {
   }
 
   private mutating func add(
-    _ kind: Site.Kind, _ behavior: UInt64, at moment: Site.Moment?, trigger: @autoclosure () -> Site.Trigger? = nil,
+    _ kind: Site.Kind, _ behavior: UInt64, at moment: Site.Moment, trigger: @autoclosure () -> Site.Trigger? = nil,
     priority: Double? = nil
   ) {
     guard !known.contains(behavior), !ignored.contains(kind) else { return }
@@ -184,7 +147,7 @@ struct FeatureExtractor {
     }
     indices[behavior] = index
     sites[index].count += 1
-    if let moment { sites[index].moments.append(moment) }
+    sites[index].moments.append(moment)
   }
 
   /// Records a program's report of progress toward a target behavior. Only the report with the highest score is

@@ -15,7 +15,7 @@ package struct RunFeedback: Codable, Sendable {
   let timeout: CodableDuration?
   /// The behaviors that no earlier run at this sweep point showed.
   package fileprivate(set) var behaviors: [UInt64] = []
-  var sites: [Site]
+  @StoredSites var sites: [Site]
   /// Nil in the records of earlier versions.
   var steps: StepFeedback?
 
@@ -39,7 +39,7 @@ package struct RunFeedback: Codable, Sendable {
     for index in sites.indices {
       let usable = sites[index].moments.filter { $0.at >= .zero && $0.at < end }
       // A behavior seen only at first startup must stay novel for restarts, where a fault can target it.
-      if usable.isEmpty, [.call, .line, .unsynced, .remediation, .state].contains(sites[index].kind) {
+      if usable.isEmpty, [.call, .line, .remediation, .state].contains(sites[index].kind) {
         sites[index].behavior &+= 1
       }
       sites[index].moments = usable.count <= 4 ? usable : (0..<4).map { usable[$0 * usable.count / 4] }

@@ -49,10 +49,9 @@ struct SiteMutator {
     switch site.kind {
     case .call where site.trigger?.event == .after([.sync]): [.callError, .power, .callError, .holdThread, .power]
     case .call: [.power, .crash, .callError, .power, .holdThread, .power]
-    case .unsynced: Array(repeating: .power, count: 8)
     case .line: [.pause, .crash, .partition, .power]
     case .function: [.holdThread, .crash, .holdThread]
-    case .progress, .mark, .remediation, .state, .aim: []
+    case .progress, .remediation, .state, .aim: []
     }
   }
 
@@ -88,12 +87,6 @@ struct SiteMutator {
     let length = isCrash ? draws.time(span / 300, span / 8) : draws.time(span / 12, span / 2)
     let isOnSubject = moment.node.map { subject == .hosts([$0]) } ?? false
     if kind == .callError, isOnSubject, failCall(moment, lasting: length) { return }
-    if kind == .power, site.kind == .unsynced {
-      let hosts = draws.happens(.singlePowerLoss) ? subject : .hosts(schedule.victims)
-      let start = moment.at + .microseconds(1)
-      schedule.append(.power(hosts, keeping: .nothing), at: start, for: length / 4)
-      return schedule.isolateWitness(of: subject, at: start, beyond: length / 4)
-    }
     let (start, armed) = timing(of: kind, moment)
     guard kind != .holdThread || isOnSubject && armed != nil else { return }
     // Other replicas mask one node's data loss unless they lose the same data or are partitioned.

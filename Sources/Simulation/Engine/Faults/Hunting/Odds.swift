@@ -26,7 +26,7 @@ package enum Chance: CaseIterable, Sendable {
   case slowSyncBeforeOutage, leaderClockJumps, stallsDisk, outlastsTimeLimit, firstOutageKind, longRollingFaults
   case lossesByRole, earlyLastLoss, interruptsWithOutage, lossAfterRepair
   // Mutations
-  case randomMutation, changesRecentFault, repeatsFault, repeatsFaultOnProgress, singlePowerLoss, latePowerLoss
+  case randomMutation, changesRecentFault, repeatsFault, repeatsFaultOnProgress, latePowerLoss
   case crashAfterDiskChange, crashesAllReplicas
   // Nearby schedules
   case nearbyEnvironment, nearbyParameters, nearbyRepetition
@@ -139,7 +139,6 @@ package enum Chance: CaseIterable, Sendable {
     case .changesRecentFault: (3, 4, "An untargeted mutation changes a recent fault instead of adding one.")
     case .repeatsFault: (1, 4, "That change repeats the fault.")
     case .repeatsFaultOnProgress: (3, 4, "The same, after the program has reported progress.")
-    case .singlePowerLoss: (1, 3, "Only the node with unsynced data loses power.")
     case .latePowerLoss: (1, 4, "A targeted power loss comes some time after its trigger.")
     case .crashAfterDiskChange: (1, 2, "A crash at a log line or function waits for a later disk change.")
     case .crashesAllReplicas: (1, 2, "All nodes crash at the same system call.")
