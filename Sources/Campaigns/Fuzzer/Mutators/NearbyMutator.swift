@@ -6,6 +6,8 @@ import FaultlinePrimitives
 struct NearbyMutator {
   private static let maxRepetitions = 3
   private static let maxFaultsToRepeat = 8
+  /// One of this many triggers still waits for unsynced changes.
+  private static let unsyncedTriggerInterval = 3
 
   let point: HuntPoint
   let draws: Draws
@@ -14,6 +16,10 @@ struct NearbyMutator {
   func variation(of original: HuntTrial) -> HuntTrial {
     var trial = point.fitted(original)
     trial.setup.seed = UInt64(draws.below(1_000_000_000))
+    // A program that has got its missing sync may never meet this condition, and a run without a fault proves nothing.
+    for index in trial.faults.indices where trial.faults[index].trigger?.needsUnsynced == true {
+      trial.faults[index].trigger?.needsUnsynced = draws.below(Self.unsyncedTriggerInterval) == 0
+    }
     // The environment also selects the minority that faults may target.
     guard !point.plan.targetsMinority, let start = trial.faults.map(\.begins).min() else { return trial }
     if trial.setup.environment != nil, draws.happens(.nearbyEnvironment) { trial.setup.environment = draws.word() }

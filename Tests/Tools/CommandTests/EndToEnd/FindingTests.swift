@@ -72,6 +72,19 @@ struct FindingTests {
     #expect(try project.hunt(runs: 2).states["lost-write"] == "regressed")
   }
 
+  @Test("A finding can be confirmed as fixed although the fix keeps its trigger from firing")
+  func triggerThatFixRemoves() throws {
+    let project = try Project()
+    let fault = "{id: 1, at: 500ms, when: {nodes: [n1], after: send, unsynced: true, within: 1s}, for: 30ms, power: n1}"
+    try project.write(
+      """
+      findings:
+        - {id: lost-write, scenario: store, status: open, in_search: {runs: 10, failures: 9}, schedule: {faults: ["\(fault)"]}}
+      """, to: "findings.yaml")
+    try project.build()
+    #expect(try project.hunt(runs: 1) == (0, ["lost-write": "fixed"]))
+  }
+
   @Test("The findings file alone keeps a finding open after a rebuild, and so does the finding's scenario")
   func rebuilt() throws {
     let project = try Project()
