@@ -266,17 +266,14 @@ def planted_systems():
     return [system(defect) for defect in catalog("protocol")["defects"]]
 
 
-def small_systems():
-    """Returns one system for each defect of the single-node test programs. Any failure counts."""
+def window_systems():
+    """Returns one system for each defect of a small program that was written for the feedback signals."""
 
-    def system(name, *hunt):
+    def system(name):
         bug = Bug(name, "", "failed", control=("the fixed version", f"{SERVER}.environment.TWIN=twin"))
-        return System(name, (*hunt, f"{SERVER}.environment.DEFECT={name}"), [bug])
+        return System(name, ("hunts/windows", f"{SERVER}.environment.DEFECT={name}"), [bug])
 
-    store_defects = subprocess.check_output([SERVERS / "crashes/bin/store"], text=True).split()
-    return [system(name, "hunts/windows") for name in ["file", "recovery", "line", "function", "guidance"]] + [
-        system(name, "crashes/general") for name in store_defects
-    ]
+    return [system(name) for name in ["file", "recovery", "line", "function", "guidance"]]
 
 
 def unseen_systems(key):
@@ -296,7 +293,7 @@ BOARDS = {
     "known": lambda: KNOWN_SYSTEMS,
     "hashicorp": lambda: [HASHICORP_SYSTEM],
     "planted": planted_systems,
-    "small": small_systems,
+    "windows": window_systems,
     "unseen": lambda: unseen_systems("invariants"),
     "unseen-without-invariants": lambda: unseen_systems("hunt"),
 }

@@ -75,7 +75,8 @@ struct FindingTests {
   @Test("A finding can be confirmed as fixed although the fix keeps its trigger from firing")
   func triggerThatFixRemoves() throws {
     let project = try Project()
-    let fault = "{id: 1, at: 500ms, when: {nodes: [n1], after: send, unsynced: true, within: 1s}, for: 30ms, power: n1}"
+    let fault =
+      "{id: 1, at: 500ms, when: {nodes: [n1], after: send, unsynced: true, within: 1s}, for: 30ms, power: n1}"
     try project.write(
       """
       findings:
