@@ -16,7 +16,7 @@ struct NearbyMutator {
   func variation(of original: HuntTrial) -> HuntTrial {
     var trial = point.fitted(original)
     trial.setup.seed = UInt64(draws.below(1_000_000_000))
-    // A program that has got its missing sync may never meet this condition, and a run without a fault proves nothing.
+    // After a missing sync is added, the trigger may never fire, and a run without a fault proves nothing.
     for index in trial.faults.indices where trial.faults[index].trigger?.needsUnsynced == true {
       trial.faults[index].trigger?.needsUnsynced = draws.below(Self.unsyncedTriggerInterval) == 0
     }
