@@ -41,6 +41,7 @@ extension Shrinker {
     // No candidate of a scenario that a file cannot express was run.
     guard control.validate(original) != nil, var failures = reproductions() else { return nil }
     if usesRealProcesses { addTriggers(until: latestEnd, failures: &failures) }
+    relaxTriggers(failures: &failures)
     lengthenFaults(until: latestEnd, except: keepsLength, failures: &failures)
     return (Self.sampledSeeds, failures)
   }
@@ -107,6 +108,16 @@ extension Shrinker {
         failures = accept([triggered], "triggers", ifFailuresReach: failures + 1) ?? failures
       }
     }
+  }
+
+  /// Stops the triggers from waiting for unsynced changes, if at least half as many seeds fail then. After a missing
+  /// sync is added, such a trigger never fires, and the scenario is inconclusive instead of passing.
+  private mutating func relaxTriggers(failures: inout Int) {
+    var faults = best.scenario.faults
+    guard faults.contains(where: { $0.trigger?.needsUnsynced == true }) else { return }
+    for index in faults.indices { faults[index].trigger?.needsUnsynced = false }
+    let relaxed = best.scenario.with(faults: faults)
+    failures = accept([relaxed], "triggers", ifFailuresReach: (failures + 1) / 2) ?? failures
   }
 
   /// Makes the faults longer if no fewer seeds fail then, because a failure may occur just before its fault ends.

@@ -12,6 +12,8 @@ package final class WatchedTriggers {
     let trigger: FaultTrigger
     let pattern: TextPattern?
     var seen = 0
+    /// Whether an event was ignored only because the node had no unsynced changes.
+    var hasSeenSyncedEvent = false
   }
 
   /// The maximum number of distinct functions in a scenario's triggers.
@@ -56,6 +58,10 @@ package final class WatchedTriggers {
           ? "function triggers require native code with symbols"
           : "similar names: \(similar.joined(separator: ", "))"
         return "\(start): no loaded executable or library defines this function; \(hint)"
+      }
+      if watch.seen == 0, watch.hasSeenSyncedEvent {
+        return "\(start): all changes were synced at each of these events; if a fix has added a sync, "
+          + "remove `unsynced: true` from the trigger"
       }
       let count = HumanFormat.count(UInt64(watch.seen), "matching event")
       return "\(start): the run had \(watch.seen == 0 ? "no matching event" : "only \(count)")"
@@ -156,10 +162,20 @@ package final class MachineObserver {
   package func observe(line: String) {
     for (position, watch) in triggers.watches.enumerated()
     where watch.trigger.nodes.contains(node) && watch.pattern?.matches(line) == true {
-      guard !watch.trigger.needsUnsynced || disk?.hasUnsyncedChanges == true else { continue }
-      triggers.watches[position].seen += 1
-      if watch.seen + 1 == watch.trigger.nth { notifications.append(.reached(watch.number)) }
+      record(1, forWatchAt: position)
     }
+  }
+
+  /// Counts events that match a trigger, and fires the trigger at its nth event.
+  private func record(_ count: Int, forWatchAt position: Int) {
+    let watch = triggers.watches[position]
+    guard count > 0, watch.seen < watch.trigger.nth else { return }
+    guard !watch.trigger.needsUnsynced || disk?.hasUnsyncedChanges == true else {
+      triggers.watches[position].hasSeenSyncedEvent = true
+      return
+    }
+    triggers.watches[position].seen += count
+    if watch.seen + count >= watch.trigger.nth { notifications.append(.reached(watch.number)) }
   }
 
   private func halts(at point: vt_trigger_point) -> Bool {
@@ -181,9 +197,7 @@ package final class MachineObserver {
         if triggers.functions[Int(point.function)] == name { count = 1 }
       default: break
       }
-      guard count > 0, !watch.trigger.needsUnsynced || disk?.hasUnsyncedChanges == true else { continue }
-      triggers.watches[position].seen += count
-      if watch.seen + count >= watch.trigger.nth { notifications.append(.reached(watch.number)) }
+      record(count, forWatchAt: position)
     }
     guard notifications.count > before else { return false }
     let stack = StackTrace.functions(of: point).joined(separator: " ← ")

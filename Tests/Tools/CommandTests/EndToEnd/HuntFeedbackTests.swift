@@ -220,5 +220,6 @@ struct HuntFeedbackTests {
     let run = try ServerRun(
       "\(program); \(change); print('up')", "faults=[{when: {line: up, unsynced: true}, for: 1s, crash: n1}]")
     #expect(run.lines.count { $0 == "up" } == starts, "\(run.text)")
+    #expect(run.text.contains("remove `unsynced: true`") == (starts == 1), "\(run.text)")
   }
 }
