@@ -259,3 +259,19 @@ def test_symlinks_in_a_layout_or_its_archive_are_rejected(tmp_path):
     succeed("tar", "-cf", tmp_path / "image.tar", "-C", tmp_path / "image", ".")
     assert "is a symlink" in refusal(*scenario(tmp_path, {"image": "./image"}))
     assert "has a link" in refusal(*scenario(tmp_path, {"image": "image.tar"}))
+
+
+def test_a_standard_library_without_bytecode_is_compiled_once(tmp_path, debian):
+    root = tmp_path / "root"
+    succeed("cp", "-a", debian, root)
+    succeed("sh", "-c", f"find {root}/usr/lib -name __pycache__ -prune -exec rm -r {{}} +")
+    program = (
+        "import sys, time; compiled = [];"
+        "sys.addaudithook(lambda event, details: event == 'compile' and compiled.append(str(details[1])));"
+        "import json.tool; print('say', sum(name.endswith('.py') for name in compiled), flush=True); time.sleep(99)"
+    )
+    server = {"image": str(root), "command": ["python3", "-c", program]}
+    first, second = run(tmp_path, server), run(tmp_path, server)
+    assert first[1].count("say 0") == 1
+    assert first[0]["digest"] == second[0]["digest"]
+    assert not list(root.glob("usr/lib/**/*.pyc"))

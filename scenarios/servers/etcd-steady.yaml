@@ -1,7 +1,7 @@
 faultline: 1
 name: etcd-steady
-description: Three etcd members, accessed with etcdctl, without faults.
-requires: {apt: [etcd-server, etcd-client]}
+description: Three etcd members, without faults.
+requires: {apt: [etcd-server]}
 duration: 16s
 cluster:
   nodes: 3
@@ -14,11 +14,7 @@ cluster:
       --initial-cluster ${peers|%name=http://%name:2380}
     leader: {from: became leader, until: became follower}
     ready: {line: ready to serve client requests, port: 2379}
-    client:
-      get:
-        command: etcdctl --endpoints ${server}:2379 get ${key} --print-value-only
-      put:
-        command: etcdctl --endpoints ${server}:2379 put ${key} ${value}
+    client: {builtin: etcd}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 2, rate: 4/s, keys: 3, stop: 15s}
 expect: [safety, linearizable, {measure: availability, at_least: 100%}]

@@ -33,15 +33,8 @@ cluster:
     leader: {from: ':M .*(Ready to accept|MASTER MODE)', until: ':S '}
     highlight: '\+odown master|\+promoted-slave|MASTER MODE|Flushing old data'
     ready: {port: 6379}
-    client:
-      # Each operation asks a sentinel for the master first.
-      servers: sentinel
-      get:
-        command: /scenario/clients/redis.sh ${server} get ${key}
-      put:
-        command: /scenario/clients/redis.sh ${server} set ${key} ${value}
-        ok: ^OK$
-        fail: Could not connect|READONLY|LOADING
+    # Each operation asks a sentinel for the master first.
+    client: {builtin: redis, servers: sentinel, options: {sentinel: main}}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 2, rate: 6/s, keys: 8, stop: 15s}
 expect: [safety, linearizable, {measure: availability, at_least: 100%}]

@@ -95,7 +95,12 @@ package func relativePath(_ path: String, from directory: String) -> String {
 
 /// Makes `path` absolute by resolving it against `directory`. An empty `directory` means the working directory.
 package func absolutePath(_ path: String, in directory: String) -> String {
-  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory))
+  // A hunt normalizes each path that its programs use, and `URL` is slow.
+  let isNormal =
+    path.utf8.first == UInt8(ascii: "/") && path.utf8.last != UInt8(ascii: "/") && !path.utf8.contains(0)
+    && !path.containsBytes(of: "//") && !path.containsBytes(of: "/.")
+  guard !isNormal else { return path }
+  return URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory))
     .standardizedFileURL
     .path
 }
@@ -139,7 +144,8 @@ extension String {
 
   /// Whether this path equals `directory` or is inside it.
   package func isWithin(_ directory: String) -> Bool {
-    self == directory || utf8.starts(with: (directory == "/" ? directory : directory + "/").utf8)
+    guard utf8.starts(with: directory.utf8) else { return self == directory }
+    return directory == "/" || utf8.dropFirst(directory.utf8.count).first.map { $0 == UInt8(ascii: "/") } ?? true
   }
 
   /// Whether this path names a directory, or a symlink to one.

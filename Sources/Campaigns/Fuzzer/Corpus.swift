@@ -49,7 +49,7 @@ package struct Corpus {
   private(set) var all = Tally()
   /// The runs that used each fault kind, keyed by its name.
   private(set) var byKind: [String: Tally] = [:]
-  /// The number of events of all runs.
+  /// The sum of `RunFeedback.cost` over all runs.
   private(set) var cost = 0.0
 
   package init() {}

@@ -111,7 +111,7 @@ package struct FuzzJob: Codable, Sendable {
     var run = Run(point.scenario(of: trial), telemetry: telemetry, budget: budget, digests: trial.faults.isEmpty)
     run.requiredFaults = .none
     let result = try run.perform(progress: { _ in shouldContinue() })
-    var record = TrialRecord(result, symptoms: try run.symptoms(of: result, while: shouldContinue))
+    var record = try run.record(of: result, while: shouldContinue)
     record.recheck = recheck
     if case .survey(let run) = recipe { record.matrix = run.rows(result, record) }
     if isBaseline, let dependencies = result.recovery?.dependencies, !dependencies.isEmpty {
@@ -134,21 +134,26 @@ package struct FuzzJob: Codable, Sendable {
 }
 
 extension Run {
-  /// Returns the symptoms of this run's result. If the history does not show whether a write was lost or only read too
+  /// Returns the record of this run's result. If the history does not show whether a write was lost or only read too
   /// late, repeats the run with clients that stop at the failure, so that the final reads decide.
-  package func symptoms(of result: RunResult, while shouldContinue: @escaping () -> Bool) throws -> [Symptom] {
+  package func record(of result: RunResult, while shouldContinue: @escaping () -> Bool) throws -> TrialRecord {
     let symptoms = result.symptoms
     guard symptoms.first?.alternative != nil, scenario.workload?.hasFinalReads == true,
       let failure = result.failedAt
     else {
-      return symptoms
+      return TrialRecord(result, symptoms: symptoms)
     }
     var shorter = scenario
     shorter.stopClients(at: .zero + (failure - result.recording.readyAt))
     var run = Run(shorter, seed: seed, telemetry: .off, budget: budget, digests: false)
     run.requiredFaults = .none
-    let tested = try run.perform(progress: { _ in shouldContinue() }).symptoms.first
-    guard let tested, tested.alternative == nil, symptoms[0].matches(tested.id) else { return symptoms }
-    return [Symptom(tested.id)] + symptoms.dropFirst()
+    let repeated = try run.perform(progress: { _ in shouldContinue() })
+    var decided = symptoms
+    if let tested = repeated.symptoms.first, tested.alternative == nil, symptoms[0].matches(tested.id) {
+      decided[0] = Symptom(tested.id)
+    }
+    var record = TrialRecord(result, symptoms: decided)
+    record.usage? += repeated.usage
+    return record
   }
 }

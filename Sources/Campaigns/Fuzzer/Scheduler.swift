@@ -65,8 +65,8 @@ package struct Scheduler {
     let weights = zip(corpora, points).map { corpus, point in
       let potential =
         Double(corpus.all.passes + 1) / Double(corpus.all.runs + 1) * 2 / Double(2 + corpus.all.failures)
-      let runsPerEvent = Double(corpus.all.runs) / max(1, corpus.cost)
-      return Double(point.space.hosts.nodes.count) * max(Self.minPointShare, potential) * runsPerEvent
+      let runsPerCost = Double(corpus.all.runs) / max(1, corpus.cost)
+      return Double(point.space.hosts.nodes.count) * max(Self.minPointShare, potential) * runsPerCost
     }
     return draws.index(weighted: weights)
   }

@@ -32,6 +32,8 @@ package struct TrialRecord: Codable, Sendable {
   package var dependencies: [Dependency]?
   /// The schedule of a hunt's run; nil if the run passed and has nothing to explore.
   package var schedule: StoredTrial?
+  /// What the run's CPU time was spent on; nil unless the run had real processes.
+  package var usage: [PhaseUsage]?
 
   /// Creates the record of a run that did not finish.
   package init(verdict: Verdict, symptom: Symptom) {
@@ -46,6 +48,7 @@ package struct TrialRecord: Codable, Sendable {
     for exit in result.allowedExits where !shows(exit.id) { self.symptoms.append(exit) }
     endedEarly = result.stop != .reached || result.recovery?.isComplete == false
     mayHideFailure = result.mayHideFailure
+    if !result.usage.isEmpty { usage = result.usage }
     if result.scenario.expectations.contains(.noLeaks), verdict != .inconclusive { hasCheckedLeaks = true }
     let changes = result.figures.first { $0.measure.name == "leader_changes" }?.values.first
     failovers = result.recovery?.failovers ?? Int(changes ?? 0)

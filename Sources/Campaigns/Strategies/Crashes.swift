@@ -208,7 +208,7 @@ struct CrashJob: WorkerJob {
       var run = Run(try scenario.adding(crash), telemetry: .off)
       run.requiredFaults = .last
       let result = try run.perform { _ in shouldContinue() }
-      return (result, TrialRecord(result, symptoms: try run.symptoms(of: result, while: shouldContinue)))
+      return (result, try run.record(of: result, while: shouldContinue))
     }
   }
 

@@ -53,6 +53,8 @@ package struct RunReport: Codable, Sendable {
     let group = result.verdict == .violation ? record?.symptoms.first?.id ?? result.groupID : result.groupID
     row = RunRow(summary, fingerprint: group, sentence: sentence, cpuNS: (ProcessorTime.used - cpu).count)
     self.record = record
+    let rest = ProcessUsage(cpuNs: max(0, (record?.usage ?? []).reduce(row.cpuNS) { $0 - $1.usage.cpuNs }))
+    self.record?.usage?.append(PhaseUsage(node: "faultline", phase: .simulator, rest))
     accesses = FileAccessLog.take()
   }
 

@@ -106,6 +106,7 @@ struct StoredTrials {
     let runs = ledger.runs.filter { $0.number > 0 }
     report.runs = Dictionary(runs.map { ($0.record.verdict.rawValue, 1) }, uniquingKeysWith: +)
     report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario))
+    report.profile = HuntReport.Profile(runs.flatMap { $0.record.usage ?? [] })
     report.findings = ledger.report.map { describe($0.finding, $0.entry, in: results.directory) }
     report.notices = plan.notices + report.tested.matrix.leakNotices
     if let count = plan.remainingExperiments, count > 0 {

@@ -197,6 +197,10 @@ final class TrialCampaign {
         : "To track the findings across versions, copy \(copy) to \(listPath), or pass --update-findings."
     }
     try report.write(to: options.directory)
+    for scenario in report.scenarios {
+      guard let advice = scenario.profile?.advice else { continue }
+      options.log((report.scenarios.count > 1 ? "\(scenario.name): " : "") + advice)
+    }
     options.log("The report is \(options.directory)/\(HTMLReportFile.name).")
     if let reminder = report.reminder { options.log(reminder) }
     return report

@@ -273,7 +273,8 @@ package struct Run: Sendable {
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       crashPoints: processes?.crashPoints ?? [], observations: processes?.observations ?? [],
       files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,
-      requiredFaults: requiredFaults, recovery: processes.map(RecoveryRecord.init))
+      requiredFaults: requiredFaults, recovery: processes.map(RecoveryRecord.init),
+      usage: processes?.usage ?? [])
     if let remark = companion?.remark ?? processes?.remark,
       let first = result.findings.firstIndex(where: { $0.outcome != .passed })
     {

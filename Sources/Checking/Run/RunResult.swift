@@ -58,6 +58,8 @@ package struct RunResult: Hashable, Sendable {
   let requiredFaults: Run.RequiredFaults
   /// The record of how real processes recovered; nil for simulated programs.
   package let recovery: RecoveryRecord?
+  /// The work of the real processes, by node and phase.
+  package var usage: [PhaseUsage] = []
   /// A description of the data loss that caused the failure; nil unless `diagnosed(while:)` identified one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?

@@ -8,14 +8,6 @@ const char *const faultline_client_library = TEXT{
 #embed "../Machine/Clients/faultline_client.py" suffix(, 0)
 };
 
-const char *const faultline_client_etcd = TEXT{
-#embed "../Machine/Clients/etcd_client.py" suffix(, 0)
-};
-
-const char *const faultline_client_http = TEXT{
-#embed "../Machine/Clients/http_client.py" suffix(, 0)
-};
-
 const char *const faultline_client_mongodb = TEXT{
 #embed "../Machine/Clients/mongodb_client.py" suffix(, 0)
 };

@@ -24,6 +24,7 @@ void vt_reboot(vt_machine *machine) {}
 void vt_configure_network(vt_machine *machine, uint32_t ip, vt_tcp_settings tcp) {}
 int vt_pid(const vt_machine *machine) { return 0; }
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) { return (vt_state){0}; }
+vt_usage vt_usage_of(const vt_machine *machine, vt_account account) { return (vt_usage){0}; }
 void vt_abandon_runs(void) {}
 size_t vt_take(vt_machine *machine, vt_list list, const char **strings) { return 0; }
 bool vt_next_death(vt_program *program, vt_death *death) { return false; }

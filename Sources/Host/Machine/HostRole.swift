@@ -2,7 +2,9 @@ import FaultlineEngine
 import FaultlineHealing
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineScenarios
+import FaultlineSystem
 import FaultlineTelemetry
 
 /// The main activity of a host during one incarnation, such as a server or a client. Throwing `ProcessFailure` or
@@ -11,6 +13,8 @@ protocol HostRole: AnyObject {
   var status: Status { get }
   /// The settings for auxiliary commands that run alongside the role, or nil for the defaults.
   var program: ServerSettings.Program? { get }
+  /// Whether the role runs programs. If not, the host creates its machine only when a task needs one.
+  var startsProcesses: Bool { get }
   func service(on host: MachineHost) -> ServerPhase
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)]
   /// The time at which `advance` must be called next, on the host's monotonic clock.
@@ -27,6 +31,7 @@ extension HostRole {
   var status: Status { Status(tags: 0, epoch: 0) }
   var deadline: Instant { .never }
   var program: ServerSettings.Program? { nil }
+  var startsProcesses: Bool { true }
   func service(on host: MachineHost) -> ServerPhase { .ready }
 
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
@@ -70,6 +75,25 @@ protocol HostTask: AnyObject {
 
 extension HostTask {
   func end(on host: MachineHost) {}
+}
+
+extension MachineHost {
+  enum Kind {
+    /// An isolated machine with its own file system, user and network. The closure builds the image for a program.
+    case isolated((ServerSettings.Program) throws -> MachineImage)
+    /// A host whose processes share the file system and network of the physical machine.
+    case shared(ScratchDirectory)
+    case realTime(ScratchDirectory, RealTimeMachine.Start)
+    /// A host whose role is fully simulated and starts no process.
+    case simulated
+  }
+
+  /// What the machine reported in one step, for the checker.
+  struct StepResult {
+    var failure: ProcessFailure?
+    var startedFiles: [String] = []
+    var approximations: [(process: String, sentence: String)] = []
+  }
 }
 
 /// The assertions, telemetry and lifecycle events that a host's programs reported during one step.

@@ -27,10 +27,14 @@ package struct MachineChecker: ProgramChecker {
   private var leaders: Set<Int> = []
   /// An arbitrary host, used to access the state that all hosts share.
   private var host: MachineHost?
+  private var startedHosts: [MachineHost] = []
   /// Nil unless the scenario has a `membership`.
   var groupRecorder: GroupRecorder?
   /// Nil unless the scenario has services.
-  var services: (settings: ServerSettings, log: CallLog)?
+  var serviceSettings: ServerSettings? {
+    didSet { callLog = CallLog() }
+  }
+  private var callLog: CallLog?
   package var group: GroupRecord? { groupRecorder?.record }
   package var processes: ProcessReport? { report }
   package var violations: [Violation] { report.violations }
@@ -44,6 +48,7 @@ package struct MachineChecker: ProgramChecker {
   ) {
     let host = program.host
     self.host = host
+    if case .started = input, !startedHosts.contains(where: { $0 === host }) { startedHosts.append(host) }
     if readyAt == nil, host.lifecycle.isReady { readyAt = now }
     if process < host.cluster.nodes {
       observeServer(input, on: host, at: now)
@@ -55,7 +60,7 @@ package struct MachineChecker: ProgramChecker {
       report.violate(violation.invariant, on: violation.process, at: now, violation.detail)
     }
     ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
-    if services != nil { logCalls(input, effects, on: host, at: now) }
+    if callLog != nil { logCalls(input, effects, on: host, at: now) }
     if host.configuration.telemetry.capturesPackets { capture(effects, at: now) }
     for var point in exchange(&host.observer.crashPoints, with: []) {
       point.at = .zero + (now - (readyAt ?? now))
@@ -141,13 +146,13 @@ package struct MachineChecker: ProgramChecker {
     _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
   ) {
     if case .message(.packet(let message), _) = input {
-      services?.log.observe(received: message.packet, by: host, at: now)
+      callLog?.observe(received: message.packet, by: host, at: now)
     }
     effects.items.forEachBorrowed { effect in
       guard case .send(.packet(let message), _, _, _) = effect else { return }
-      services?.log.observe(sent: message.packet, by: host, at: now)
+      callLog?.observe(sent: message.packet, by: host, at: now)
     }
-    if case .timerFired = input { services?.log.observeTimeouts(on: host, at: now) }
+    if case .timerFired = input { callLog?.observeTimeouts(on: host, at: now) }
   }
 
   private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
@@ -160,7 +165,7 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func observeCrash(process: Int, at now: Instant) {
     settingUp[process] = nil
-    services?.log.observeCrash(of: process, at: now)
+    callLog?.observeCrash(of: process, at: now)
     groupRecorder?.observeCrash(of: NodeID(UInt32(process)), at: now)
     host?.ledger.dropOperations(of: process)
     host?.ledger.witness?.observeCrash()
@@ -176,7 +181,7 @@ package struct MachineChecker: ProgramChecker {
     {
       report.inconclusiveReasons.append(host.secrets.sanitized(reason))
     }
-    if let (settings, log) = services, let host, let readyAt {
+    if let settings = serviceSettings, let log = callLog, let host, let readyAt {
       report.calls = log.calls
       report.dependencies =
         DependencyFinder(settings: settings, log: log, hosts: host.lifecycle.allHosts, period: readyAt..<end)
@@ -185,6 +190,7 @@ package struct MachineChecker: ProgramChecker {
     report.valueNames = host?.configuration.monitor.missing.reported ?? []
     report.invariants = host?.configuration.monitor.findings ?? [:]
     report.inconclusiveReasons += host?.configuration.monitor.missing.inconclusiveReasons ?? []
+    report.usage = startedHosts.flatMap { $0.finishUsage() }
     report.tests = host?.lifecycle.suite?.results
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host {

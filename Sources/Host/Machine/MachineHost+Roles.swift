@@ -3,6 +3,7 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineScenarios
 
 /// The host API used by roles and tasks.
 extension MachineHost {
@@ -38,7 +39,7 @@ extension MachineHost {
   func launch(_ command: ProcessCommand, number: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
   {
-    guard let machine else { preconditionFailure("a host must start before its processes") }
+    let machine = try requireMachine()
     var command = command
     let path = command.environment["PATH"] ?? ""
     command.arguments[0] =
@@ -57,6 +58,16 @@ extension MachineHost {
   }
 
   func send(_ line: LineMessage, to receiver: Endpoint) { effects.send(.line(line), to: receiver) }
+
+  /// Records the invocation of an operation chosen by the client, and returns its request ID.
+  func begin(_ operation: Operation) -> RequestID {
+    precondition(index >= cluster.nodes, "only clients can perform operations")
+    let clients = cluster.names.count - cluster.nodes
+    let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
+    operations += 1
+    effects.append(.begin(request, Boxed(operation)))
+    return request
+  }
 
   /// Passes a workload operation to the client.
   func send(_ operation: Operation, _ request: RequestID) throws {
@@ -105,6 +116,12 @@ extension MachineHost {
     let line = secrets.sanitized(line)
     effects.append(.output(line, isHighlighted: isHighlighted))
     try output.append(line, at: clock)
+  }
+
+  /// Returns the work of the host's processes. Call this once, at the end of the run.
+  func finishUsage() -> [PhaseUsage] {
+    usage.close(virtual)
+    return usage.phases(of: name, isClient: index >= cluster.nodes)
   }
 
   // MARK: Process exit

@@ -13,23 +13,6 @@ import FaultlineTelemetry
 ///
 /// A crash terminates the processes but preserves their writes. Only a power loss can discard unsynced data.
 final class MachineHost: @unchecked Sendable {
-  enum Kind {
-    /// An isolated machine with its own file system, user and network. The closure builds the image for a program.
-    case isolated((ServerSettings.Program) throws -> MachineImage)
-    /// A host whose processes share the file system and network of the physical machine.
-    case shared(ScratchDirectory)
-    case realTime(ScratchDirectory, RealTimeMachine.Start)
-    /// A host whose role is fully simulated and starts no process.
-    case simulated
-  }
-
-  /// What the machine reported in one step, for the checker.
-  struct StepResult {
-    var failure: ProcessFailure?
-    var startedFiles: [String] = []
-    var approximations: [(process: String, sentence: String)] = []
-  }
-
   private static let timer = TimerID(0)
 
   let index: Int
@@ -52,13 +35,15 @@ final class MachineHost: @unchecked Sendable {
   private var tasks: [any HostTask] = []
   /// The program settings of the host's most recent role. Background tasks run their commands with these settings.
   private(set) var program = ServerSettings.Program()
+  /// The health check of `program`, which is too slow to compute in every step.
+  private(set) var health: ServerSettings.Program.Health?
   /// Whether the host starts only to run a user's inspection command, without running its usual server or client.
   private var isInspectionOnly = false
   private(set) var faults = HostState()
   /// The recovery probe that this host's client sends in its next step, if any.
   private var probe: Probe?
   /// The number of operations that this host's client has chosen itself.
-  private var operations: UInt64 = 0
+  var operations: UInt64 = 0
   /// The most recent error from a task's command.
   var lastError: String?
 
@@ -74,6 +59,7 @@ final class MachineHost: @unchecked Sendable {
   var middlebox: Middlebox
   var lookups = NameLookups()
   var values = NodeValues()
+  var usage = HostUsage()
   /// Whether the host gets another address at its next start.
   private var needsNewAddress = false
 
@@ -127,16 +113,6 @@ final class MachineHost: @unchecked Sendable {
 
   func sendInNextStep(_ probe: Probe) { self.probe = probe }
 
-  /// Records the invocation of an operation chosen by the client, and returns its request ID.
-  func begin(_ operation: Operation) -> RequestID {
-    precondition(index >= cluster.nodes, "only clients can perform operations")
-    let clients = cluster.names.count - cluster.nodes
-    let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
-    operations += 1
-    effects.append(.begin(request, Boxed(operation)))
-    return request
-  }
-
   // MARK: Incarnations
 
   private func makeMachine() throws {
@@ -145,6 +121,7 @@ final class MachineHost: @unchecked Sendable {
     let fileSystem = configuration.fileSystem
     switch kind {
     case .isolated(let makeImage):
+      usage.close(virtual)
       let old = (image: self.image, disk: disk, machine: machine)
       var image = try makeImage(program)
       let volumes = try lifecycle.volumes.attach(to: &image, model: fileSystem)
@@ -273,7 +250,7 @@ final class MachineHost: @unchecked Sendable {
     do {
       try take(input, makeRole, &context)
       // Packets that arrive at the same instant wake the processes only once, as with interrupt coalescing.
-      if case .message(.packet, _) = input, virtual?.wakeSockets() == true || schedule.isDue(at: clock) {
+      if case .message(.packet, _) = input, wakeSockets() || schedule.isDue(at: clock) {
         wake()
       } else {
         try run(&context)
@@ -284,6 +261,7 @@ final class MachineHost: @unchecked Sendable {
         try run(&context)
       }
       lifecycle.advanceStartup(self)
+      usage.observe(self)
       setTimer()
     } catch {
       if !(error is AllowedExit) {
@@ -326,14 +304,30 @@ final class MachineHost: @unchecked Sendable {
   private func prepare(_ new: any HostRole) throws -> any HostRole {
     let old = program.container
     program = new.program ?? program
-    if machine == nil || program.container != old {
+    health = program.health
+    if machine == nil ? new.startsProcesses || isInspectionOnly : program.container != old {
       // End the tasks, because their commands run on the old machine.
       for task in tasks where machine != nil { task.end(on: self) }
-      do { try makeMachine() } catch { throw ProcessFailure(limit: "the host", "cannot start: \(error)") }
-      update(to: faults)
+      try replaceMachine()
     }
     virtual?.configureNetwork(program.tcp)
     return isInspectionOnly ? IdleRole() : new
+  }
+
+  private func replaceMachine() throws {
+    do { try makeMachine() } catch { throw ProcessFailure(limit: "the host", "cannot start: \(error)") }
+    update(to: faults)
+  }
+
+  /// Returns the machine. If the role needs none, creates it for the command of a task.
+  func requireMachine() throws -> any HostedMachine {
+    if machine == nil {
+      try replaceMachine()
+      virtual?.configureNetwork(program.tcp)
+      tasks.append(NameServer())
+    }
+    guard let machine else { preconditionFailure("a simulated host cannot start processes") }
+    return machine
   }
 
   private func finish(_ token: WriteToken) {
@@ -351,40 +345,48 @@ final class MachineHost: @unchecked Sendable {
     if let probe = exchange(&probe, with: nil) { try send(probe) }
     schedule.beginRequestedPause(at: clock)
     if deadline <= clock { try advance() }
-    guard let machine else { return schedule.run(at: .never) }
-    if virtual?.wakeSockets() == true { wake() }
+    if case .simulated = kind { return schedule.run(at: .never) }
+    if wakeSockets() { wake() }
     // Run the processes before sending packets, so that acknowledgments are piggybacked on responses.
     var isHalted = false
     repeat {
       schedule.postponeUntilPauseEnds()
       if schedule.isDue(at: clock) {
-        let turn = machine.run(monotonic: clock.nanoseconds, wall: context.wallReading.nanoseconds)
-        schedule.run(at: turn.next.map(Instant.init(nanoseconds:)) ?? .never)
-        nondeterminism = turn.nondeterminism
-        // Accessing `wall` makes the simulation record the clock read.
-        if turn.readsWall { _ = context.wall }
-        if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace {
-          diskCondition.recordError(at: clock)
-        }
-        isHalted = turn.isHalted
-        for note in exchange(&observer.notes, with: []) {
-          effects.append(.output(secrets.sanitized(note), isHighlighted: true))
-        }
-        for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
-        for token in disk?.takeSyncs(of: turn) ?? [] {
-          effects.append(.replace(FileID(0), with: DirectoryRecord()))
-          effects.append(.sync(token, directory: true))
-        }
+        schedule.run(at: .never)
+        if let machine { isHalted = try runProcesses(of: machine, &context) }
         try advance()
       }
       for (message, to) in takePackets() { effects.send(message, to: to) }
-      if virtual?.wakeSockets() == true { wake() }
+      if wakeSockets() { wake() }
     } while schedule.isDue(at: clock) && !isHalted
   }
 
+  /// Runs the processes until they block. Returns whether they have stopped at a fault trigger instead.
+  private func runProcesses(of machine: any HostedMachine, _ context: inout StepContext) throws -> Bool {
+    let turn = machine.run(monotonic: clock.nanoseconds, wall: context.wallReading.nanoseconds)
+    schedule.run(at: turn.next.map(Instant.init(nanoseconds:)) ?? .never)
+    nondeterminism = turn.nondeterminism
+    // Accessing `wall` makes the simulation record the clock read.
+    if turn.readsWall { _ = context.wall }
+    if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskCondition.recordError(at: clock) }
+    for note in exchange(&observer.notes, with: []) {
+      effects.append(.output(secrets.sanitized(note), isHighlighted: true))
+    }
+    for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
+    for token in disk?.takeSyncs(of: turn) ?? [] {
+      effects.append(.replace(FileID(0), with: DirectoryRecord()))
+      effects.append(.sync(token, directory: true))
+    }
+    return turn.isHalted
+  }
+
+  /// Returns whether any socket has new events, and passes them on to the processes.
+  private func wakeSockets() -> Bool { virtual?.wakeSockets() ?? !network.stack.takeChangedSockets().isEmpty }
+
   private func advance() throws {
     try role?.advance(on: self)
-    if !tasks.isEmpty { tasks = try tasks.filter { try $0.advance(on: self) } }
+    // A task may add other tasks.
+    for task in tasks where try !task.advance(on: self) { tasks.removeAll { $0 === task } }
   }
 
   private func setTimer() {

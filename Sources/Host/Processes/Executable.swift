@@ -25,6 +25,8 @@ final class Executable: Sendable {
   let isGo: Bool
   /// The functions eligible for coverage probes, computed on first use.
   let probeTable = Mutex<FunctionProbes.Table?>(nil)
+  /// The unwinding rules that have been looked up, keyed by address.
+  let frameRules = Mutex<[UInt64: FrameRule?]>([:])
   private let segments: [Segment]
   /// All functions, sorted by address.
   private let functions: [Function]

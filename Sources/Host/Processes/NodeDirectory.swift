@@ -345,8 +345,10 @@ package final class NodeDirectory {
         let list = fdopendir(openat(found.directory, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC))
       {
         defer { closedir(list) }
-        for inner in Self.names(in: list) {
+        for (inner, isSymlink) in Self.names(in: list) {
           let path = (found.path.isEmpty ? "" : found.path + "/") + String(decoding: inner, as: UTF8.self)
+          // A machine has hundreds of fixed symlinks to the host's /etc, which hold no data.
+          if isSymlink, fixed.contains(path) { continue }
           let entry = VisitedFile(
             directory: dirfd(list), directoryInode: UInt64(found.status.st_ino), name: inner, path: path)
           visit(entry, on: found.status.st_dev)
@@ -357,14 +359,14 @@ package final class NodeDirectory {
     visit(VisitedFile(directory: AT_FDCWD, directoryInode: 0, name: Array(path.utf8), path: ""), on: nil)
   }
 
-  private static func names(in list: OpaquePointer) -> [Name] {
-    var names: [Name] = []
+  private static func names(in list: OpaquePointer) -> [(name: Name, isSymlink: Bool)] {
+    var names: [(name: Name, isSymlink: Bool)] = []
     while let entry = readdir(list) {
       let text = UnsafeRawPointer(entry.pointer(to: \.d_name)!)
-      names.append(
-        Name(UnsafeRawBufferPointer(start: text, count: strlen(text.assumingMemoryBound(to: CChar.self)))))
+      let name = Name(UnsafeRawBufferPointer(start: text, count: strlen(text.assumingMemoryBound(to: CChar.self))))
+      if name != [46], name != [46, 46] { names.append((name, entry.pointee.d_type == DT_LNK)) }
     }
-    return names.filter { $0 != [46] && $0 != [46, 46] }.sorted { $0.lexicographicallyPrecedes($1) }
+    return names.sorted { $0.name.lexicographicallyPrecedes($1.name) }
   }
 }
 

@@ -50,7 +50,7 @@ enum StackTrace {
 
 /// A rule for computing the caller's stack pointer from the registers. The default values describe the state at the
 /// entry of a function.
-private struct FrameRule {
+struct FrameRule: Sendable {
   /// Whether `offset` is relative to `rbp` rather than `rsp`.
   var usesFramePointer = false
   var offset: Int64 = 8
@@ -61,6 +61,14 @@ private struct FrameRule {
 /// Parses `.eh_frame` as x86-64 compilers emit it (DWARF 4, section 6.4; Linux Standard Base, "Exception Frames").
 extension Executable {
   fileprivate func frameRule(at address: UInt64) -> FrameRule? {
+    // The search is linear, and the triggers of a hunt fire at the same few places.
+    if let rule = frameRules.withLock({ $0[address] }) { return rule }
+    let rule = findFrameRule(at: address)
+    frameRules.withLock { $0[address] = .some(rule) }
+    return rule
+  }
+
+  private func findFrameRule(at address: UInt64) -> FrameRule? {
     guard let section = frames else { return nil }
     var position: UInt64 = 0
     while position < section.size, case let entry = section.offset &+ position, bytes[entry, 4] > 0 {

@@ -1,4 +1,5 @@
 import CFaultlineTracer
+import FaultlineScenarios
 import FaultlineSockets
 import FaultlineSystem
 import Foundation
@@ -24,6 +25,21 @@ package struct TCPSettings: Hashable, Sendable {
   package var retries: Int32 = 15
 
   package init() {}
+}
+
+/// The work of a machine since its creation.
+package struct MachineUsage {
+  /// The creation of the machine.
+  package var sandbox = ProcessUsage()
+  /// The programs under test (see `ProcessCommand.isCovered`), and all other programs.
+  package var server = ProcessUsage()
+  package var commands = ProcessUsage()
+
+  package init() {}
+}
+
+extension ProcessUsage {
+  fileprivate init(_ usage: vt_usage) { self.init(cpuNs: usage.cpu_time, calls: usage.calls, starts: usage.starts) }
 }
 
 /// A machine whose programs run deterministically on virtual time. Their output depends only on the seeds, the
@@ -179,6 +195,14 @@ package final class VirtualMachine: HostedMachine {
     return assertions.lines(after: UnsafeRawBufferPointer(start: bytes, count: count)).map {
       String(decoding: $0, as: UTF8.self)
     }
+  }
+
+  package var usage: MachineUsage {
+    var usage = MachineUsage()
+    usage.sandbox = ProcessUsage(vt_usage_of(machine, VT_SANDBOX))
+    usage.server = ProcessUsage(vt_usage_of(machine, VT_SERVER))
+    usage.commands = ProcessUsage(vt_usage_of(machine, VT_COMMANDS))
+    return usage
   }
 
   /// Reseeds the random number generators of all programs on the machine.

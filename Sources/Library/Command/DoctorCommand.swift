@@ -75,7 +75,7 @@ struct DoctorCommand: ParsableCommand {
       check($0, "images", isInstalled: CommandResolver.resolve([$0], in: "/dev") != nil)
     }
       + [
-        check("python3", "built-in clients", isInstalled: hasPython),
+        check("python3", "some built-in clients", isInstalled: hasPython),
         ("the cache \(cache)", "images", problem, "Set FAULTLINE_CACHE to another directory."),
       ]
   }

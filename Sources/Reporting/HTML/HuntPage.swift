@@ -21,6 +21,7 @@ package struct HuntPage {
         let prefix = report.scenarios.count > 1 ? "\(scenario.name): " : ""
         for finding in scenario.findings { Self.add(finding, prefix, to: &html) }
         Self.addTested(in: scenario, prefix, to: &html)
+        if let profile = scenario.profile { Self.add(profile, prefix, to: &html) }
       }
     }
   }
@@ -66,6 +67,16 @@ package struct HuntPage {
     }
     if let note = finding.note { html.note(note) }
     html += "</section>\n"
+  }
+
+  private static func add(_ profile: HuntReport.Profile, _ prefix: String, to html: inout Markup) {
+    html.element("section class=\"tested\"") { html in
+      html.element("h2", "\(prefix)CPU time")
+      html.element("p", profile.advice)
+      html.table(
+        headers: HuntReport.Profile.headers, numbers: [2, 3, 4, 5],
+        rows: profile.rows.map { $0.map(Markup.Cell.text) })
+    }
   }
 
   private static func addTested(in scenario: HuntReport.Scenario, _ prefix: String, to html: inout Markup) {

@@ -84,6 +84,9 @@ extension HuntReport {
       text += "\n<details><summary>What was tested</summary>\n"
       for table in scenario.tested.tables { text += Self.table(table.headers, table.rows) }
       text += scenario.notices.map { "\n\(Self.escaped($0))\n" }.joined() + "\n</details>\n"
+      guard let profile = scenario.profile else { continue }
+      text += "\n<details><summary>CPU time</summary>\n\n\(profile.advice)\n"
+      text += Self.table(Profile.headers, profile.rows) + "\n</details>\n"
     }
     return text
   }

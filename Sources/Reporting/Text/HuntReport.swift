@@ -146,6 +146,46 @@ package struct HuntReport: Encodable, Sendable {
     }
   }
 
+  /// What the CPU time of the runs was spent on.
+  package struct Profile: Encodable, Sendable {
+    /// The work of one node in one phase.
+    package struct Part: Encodable, Sendable {
+      package let node, phase: String
+      package let cpuNs, calls, starts: Int64
+
+      package init(node: String, phase: String, cpuNs: Int64, calls: Int64, starts: Int64) {
+        self.node = node
+        self.phase = phase
+        self.cpuNs = cpuNs
+        self.calls = calls
+        self.starts = starts
+      }
+    }
+
+    package static let headers = ["node", "phase", "share", "CPU time", "system calls", "process starts"]
+
+    /// The parts, the largest first.
+    package let parts: [Part]
+    /// Names the phase that took the most time, and says how to make it cheaper.
+    package let advice: String
+
+    package init(parts: [Part], advice: String) {
+      self.parts = parts
+      self.advice = advice
+    }
+
+    package var rows: [[String]] {
+      let total = parts.reduce(0) { $0 + $1.cpuNs }
+      return parts.map { part in
+        [
+          part.node, part.phase.replacing("_", with: " "),
+          HumanFormat.percent(100 * Double(part.cpuNs) / Double(total)), HumanFormat.duration(part.cpuNs),
+          HumanFormat.count(UInt64(part.calls)), HumanFormat.count(UInt64(part.starts)),
+        ]
+      }
+    }
+  }
+
   package struct Scenario: Encodable, Sendable {
     package let name: String
     package let path: String
@@ -156,6 +196,8 @@ package struct HuntReport: Encodable, Sendable {
     package var missingTrials: Int?
     package var findings: [Finding] = []
     package var tested = Tested()
+    /// Nil unless the runs had real processes.
+    package var profile: Profile?
     /// The reasons why a pass cannot be trusted.
     package var inconclusiveReasons: [String] = []
     /// Sentences about coverage, and about what was not checked.

@@ -167,6 +167,8 @@ package struct ProcessReport: Sendable {
   package var failovers = 0
   /// The results of the settle and verify phases; nil unless the run completed all phases.
   package var settling: SettleReport?
+  /// The work of the real processes, by node and phase.
+  package var usage: [PhaseUsage] = []
 
   package init() {}
 

@@ -113,8 +113,9 @@ extension Tool {
       .map(String.init)
   }
 
-  /// Returns the stored records of a hunt's runs, in order.
+  /// Returns the stored records of a hunt's runs, in order, without their checksums and CPU times.
   static func records(in directory: String) throws -> [String] {
-    try query("SELECT record FROM trials JOIN runs ON run = id ORDER BY seed", in: directory)
+    let record = "json_remove(substr(record, instr(record, '{')), '$.usage')"
+    return try query("SELECT \(record) FROM trials JOIN runs ON run = id ORDER BY seed", in: directory)
   }
 }

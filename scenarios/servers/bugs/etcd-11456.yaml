@@ -2,7 +2,7 @@ name: etcd-11456
 extends: ../hunts/etcd.yaml
 description: A client that pauses for longer than its lease holds the lock at the same time as another client.
 expected_verdict: {violation: one-holder-at-a-time}
-seed: 2
+seed: 4
 duration: 20s
 cluster.nodes: 1
 workload: {type: lock, clients: 3, think: 100ms, start: 1s}

@@ -1,7 +1,7 @@
 faultline: 1
 name: redis
 description: One Redis server that syncs each write and has an ACL file, with the maintenance operations from its manual.
-requires: {apt: [redis-server, python3-redis]}
+requires: {apt: [redis-server]}
 duration: 8s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
 faultline: 1
 name: redis-queue
 description: A queue in Redis, which syncs each write, survives a power loss.
-requires: {apt: [redis-server, python3-redis]}
+requires: {apt: [redis-server]}
 duration: 4500ms
 cluster:
   nodes: 1

@@ -3,10 +3,15 @@ import FaultlineRun
 
 /// The feedback that one run contributes to a hunt's corpus.
 package struct RunFeedback: Codable, Sendable {
+  /// The costs of a system call and of a process start, relative to that of an event.
+  private static let callCost: Int64 = 2
+  private static let startCost: Int64 = 1_000
+
   package let point: Int
   /// The hash of the behavior that the run targeted; nil if the run used newly generated faults.
   var targetBehavior: UInt64?
-  /// The cost of the run, measured in events. Unlike CPU time, the event count is the same on every host.
+  /// The cost of the run: its events, system calls and process starts, weighted by their typical CPU time. Unlike
+  /// that time itself, the cost is the same on every host.
   let cost: UInt64
   /// The names of the fault kinds that the run used.
   let kinds: [String]
@@ -26,7 +31,10 @@ package struct RunFeedback: Codable, Sendable {
   /// `known`. `NoveltyFilter.reduce` removes them later.
   init(_ result: RunResult, of trial: HuntTrial, at point: HuntPoint, number: Int, known: Set<UInt64>) {
     self.point = number
-    cost = result.events
+    let processCost = result.usage.reduce(0) {
+      $0 + $1.usage.calls * Self.callCost + $1.usage.starts * Self.startCost
+    }
+    cost = result.events + UInt64(processCost)
     kinds = Set(trial.faults.compactMap { point.kind(of: $0)?.name }).sorted()
     let features = FeatureExtractor(result, of: trial, at: point, known: known)
     sites = features.sites

@@ -3,8 +3,6 @@
 
 // The contents of the files in `Host/Machine/Clients`, as null-terminated UTF-8 strings.
 extern const char *const faultline_client_library;
-extern const char *const faultline_client_etcd;
-extern const char *const faultline_client_http;
 extern const char *const faultline_client_mongodb;
 extern const char *const faultline_client_nats;
 extern const char *const faultline_client_redis;

@@ -7,6 +7,7 @@
 #include "../machine/machine.h"
 #include "../machine/scheduler.h"
 #include "../machine/triggers.h"
+#include "../machine/usage.h"
 #include "../machine/watchdog.h"
 #include "../processes/threads.h"
 #include "dispatch.h"
@@ -138,6 +139,7 @@ bool begin_call(thread *self) {
   if (is_harmless(find_call(self->call.number), self->machine->network, self->machine->is_container)) return false;
   if (!meets_conditions(&self->call)) return false;
   vt_program *program = self->process->program;
+  usage_of_program(self->machine, program)->calls++;
   program->status.calls_since_rejection++;
   program->status.time_since_rejection = self->machine->monotonic - program->rejected_at;
   self->call.is_pending = true;

@@ -406,6 +406,19 @@ typedef enum {
 /// strings remain valid until the next call to `vt_run` or `vt_start`.
 size_t vt_take(vt_machine *machine, vt_list list, const char **strings);
 
+/// The parts of a machine whose work is measured separately. VT_SERVER has the programs whose `is_covered` is set.
+typedef enum { VT_SANDBOX, VT_SERVER, VT_COMMANDS, VT_ACCOUNT_COUNT } vt_account;
+
+typedef struct {
+  /// The real CPU time of the processes and of tracing them, in nanoseconds.
+  int64_t cpu_time;
+  /// The number of handled system calls, and of started executables. Both are deterministic.
+  int64_t calls, starts;
+} vt_usage;
+
+/// Returns the work that a part of the machine has done so far.
+vt_usage vt_usage_of(const vt_machine *machine, vt_account account);
+
 // MARK: Programs
 
 typedef struct {

@@ -164,6 +164,16 @@ static bool handle_signal(thread *self, int signal) {
 
 // MARK: Stop dispatch
 
+/// If the thread is about to open a file, makes `cpuid` trap and lets the thread repeat its call.
+static bool ends_loader_start(thread *self) {
+  trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
+  if (self->registers.orig_rax != SYS_openat && self->registers.orig_rax != SYS_open) return false;
+  self->call = (call){0};
+  trap_cpuid(self);
+  if (!self->missed_stop) rewind_call(self);
+  return true;
+}
+
 static bool handle_call_stop(thread *self) {
   if (self->watchdog_result == COMPUTING) {
     // The watchdog's signal is still pending and would interrupt the call, so deliver it first.
@@ -172,6 +182,7 @@ static bool handle_call_stop(thread *self) {
     rewind_call(self);
     return true;
   }
+  if (self->process->is_loader_starting && ends_loader_start(self)) return true;
   if (!begin_call(self)) return count_silent_stop(self);
   bool should_continue = !throttle_if_busy(self) && !preempt_randomly(self) && handle_call(self);
   // The watchdog may have fired while the kernel was executing the call.

@@ -22,6 +22,7 @@
 #include "instructions.h"
 #include "processor.h"
 #include "triggers.h"
+#include <asm/prctl.h>
 #include <cpuid.h>
 #include <elf.h>
 #include <pthread.h>
@@ -44,7 +45,7 @@ typedef struct scanned_file {
   /// Whether the file seems to contain `rdrand` or `rdseed` instructions that are not patched, because they lie
   /// outside the functions listed in its unwind table.
   bool has_unpatched_sites;
-  bool is_go;
+  bool is_go, has_glibc_loader;
   struct scanned_file *next;
 } scanned_file;
 
@@ -141,6 +142,12 @@ static bool has_go_marker(const elf_file *file, const Elf64_Phdr *segment) {
   return start && memmem(start, segment->p_filesz, mark, strlen(mark));
 }
 
+static bool names_glibc_loader(const elf_file *file, const Elf64_Phdr *interpreter) {
+  static const char name[] = "/ld-linux-x86-64.so";
+  const unsigned char *path = bytes_at(file, interpreter->p_vaddr, interpreter->p_filesz);
+  return path && memmem(path, interpreter->p_filesz, name, strlen(name));
+}
+
 static void scan(int descriptor, scanned_file *found) {
   size_t size = found->status.st_size;
   const Elf64_Ehdr *header =
@@ -156,6 +163,7 @@ static void scan(int descriptor, scanned_file *found) {
     for (const Elf64_Phdr *each = file.segments; each < file.segments + file.segment_count; each++) {
       if (each->p_type == PT_LOAD && each->p_flags & PF_X) scan_segment(&file, each, found);
       if (each->p_type == PT_LOAD && each->p_flags & PF_W) found->is_go |= has_go_marker(&file, each);
+      if (each->p_type == PT_INTERP) found->has_glibc_loader = names_glibc_loader(&file, each);
     }
   }
   munmap((void *)header, size);
@@ -227,6 +235,7 @@ void patch_executable(thread *self, pointer entry) {
   if (file < 0 || fstat(file, &status)) return;
   const scanned_file *found = find_sites_and_warn(self, file, &status);
   self->process->is_go = found->is_go;
+  self->process->is_loader_starting = found->has_glibc_loader;
   set_breakpoints(self, file, entry - found->entry, 0, 0);
   set_probes(self, file, entry - found->entry);
   for (size_t index = 0; index < ELEMENT_COUNT(site, found->sites); index++) {
@@ -235,14 +244,38 @@ void patch_executable(thread *self, pointer entry) {
   }
 }
 
+void trap_cpuid(thread *self) {
+  self->process->is_loader_starting = false;
+  // Not all CPUs support this.
+  perform_as(self, SYS_arch_prctl, ARCH_SET_CPUID, 0);
+}
+
 // MARK: Emulation
+
+typedef struct {
+  unsigned leaf, part, a, b, c, d;
+} cpuid_result;
+
+/// Executes `cpuid` in the tracer. The results are cached, because the instruction is slow in a virtual machine,
+/// and the tracer has to switch its own trap off and on.
+static cpuid_result query_processor(unsigned leaf, unsigned part) {
+  static _Thread_local cpuid_result known[256];
+  static _Thread_local size_t count;
+  for (size_t index = 0; index < count; index++) {
+    if (known[index].leaf == leaf && known[index].part == part) return known[index];
+  }
+  cpuid_result result = {leaf, part};
+  allow_cpuid();
+  __cpuid_count(leaf, part, result.a, result.b, result.c, result.d);
+  share_traps();
+  if (count == COUNT(known)) count = 0;
+  return known[count++] = result;
+}
 
 /// Emulates `cpuid`, hiding the CPU ID and the support for `rdrand` and `rdseed`.
 static void describe_processor(struct user_regs_struct *registers) {
-  unsigned leaf = (unsigned)registers->rax, part = (unsigned)registers->rcx, a, b, c, d;
-  allow_cpuid();
-  __cpuid_count(leaf, part, a, b, c, d);
-  share_traps();
+  cpuid_result real = query_processor((unsigned)registers->rax, (unsigned)registers->rcx);
+  unsigned leaf = real.leaf, part = real.part, a = real.a, b = real.b, c = real.c, d = real.d;
   if (leaf == 1) {
     c &= ~(1u << 30);  // rdrand
     b &= 0xFFFFFF;  // APIC ID

@@ -19,6 +19,9 @@ bool has_random_instructions(const thread *, const open_file *);
 /// Patches a newly loaded executable like `patch_mapping`, and sets its breakpoints and probes. `entry` is its
 /// entry point.
 void patch_executable(thread *, pointer entry);
+/// Injects a call that makes `cpuid` trap in the thread and its descendants, so that the tracer can hide the CPU
+/// ID.
+void trap_cpuid(thread *);
 
 // MARK: Decoding (decoder.c)
 

@@ -16,6 +16,7 @@
 #include "launch.h"
 #include "machine.h"
 #include "processor.h"
+#include "usage.h"
 #include "watchdog.h"
 #include <linux/openat2.h>
 #include <sched.h>
@@ -118,6 +119,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
   bool is_allocated = machine->hangups >= 0 && machine->launch != MAP_FAILED
     && asprintf(&machine->directory, "%s/", settings->directory) > 0;
   if (!is_allocated) vt_fail("creating a machine");
+  charge_tracer_to(machine, &machine->usage[VT_SANDBOX]);
   reset_addresses(machine);
   start_watching(machine);
   const long namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
@@ -147,6 +149,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
     if (!*step && !mount_volumes(machine, settings)) *step = "mounting a volume";
     if (!*step) {
       if (machine->network) find_devices(machine, settings);
+      charge_tracer_to(machine, NULL);
       return machine;
     }
   }

@@ -85,6 +85,11 @@ struct vt_machine {
   bool is_halted;
   thread *halted;
   struct watch *watch;
+  /// The work so far, without the CPU time of the processes that still exist.
+  vt_usage usage[VT_ACCOUNT_COUNT];
+  /// The entry of `usage` that the tracer is working for, or NULL, and the tracer's CPU time when that work began.
+  vt_usage *charged_usage;
+  int64_t charged_since;
   buffer lists[VT_LIST_COUNT];
   /// A buffer of `SCRATCH_SIZE` bytes for data that the tracer transfers.
   char *scratch;

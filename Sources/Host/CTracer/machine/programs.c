@@ -14,6 +14,7 @@
 #include "launch.h"
 #include "machine.h"
 #include "scheduler.h"
+#include "usage.h"
 
 /// Copies a command to the memory shared with the init process. Returns false if it is too long.
 static bool share(struct launch *launch, const vt_command *command) {
@@ -100,6 +101,7 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
     .next = machine->programs,
   };
   machine->programs = program;
+  charge_tracer_to(machine, usage_of_program(machine, program));
   // Virtual PIDs start above all host PIDs, so that the two can be distinguished. Each node gets a different range.
   if (!machine->network && !machine->last_virtual_tid) {
     machine->last_virtual_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
@@ -125,6 +127,7 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
     if (has_default_pids)
       record_approximation(first, "All nodes have the same process IDs, because ns_last_pid cannot be written.");
   }
+  charge_tracer_to(machine, NULL);
   errno = error;
   return error ? NULL : program;
 }
@@ -132,8 +135,10 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
 vt_status vt_status_of(const vt_program *program) { return program->status; }
 
 void vt_end(vt_machine *machine, vt_program *program) {
+  charge_tracer_to(machine, usage_of_program(machine, program));
   end_program(machine, program, VT_KILLED, SIGKILL);
   close_sockets(machine);
+  charge_tracer_to(machine, NULL);
   vt_program **link = &machine->programs;
   while (*link && *link != program) link = &(*link)->next;
   ASSERT(*link == program);

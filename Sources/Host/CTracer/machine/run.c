@@ -16,6 +16,7 @@
 #include "machine.h"
 #include "processor.h"
 #include "scheduler.h"
+#include "usage.h"
 #include "watchdog.h"
 #include <pthread.h>
 
@@ -180,6 +181,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
       end_program(machine, next->process->program, VT_TOO_MUCH_MEMORY, 0);
     } else if (next) {
       turns++;
+      charge_tracer_to(machine, usage_of_program(machine, next->process->program));
       share_traps();
       run_thread(prefer_main_thread(next));
     } else if (
@@ -191,6 +193,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   allow_rdtsc();
   close_sockets(machine);
   collect_clock_reads(machine);
+  charge_tracer_to(machine, NULL);
   machine->clock_owner = NULL;
   machine->state.next = turns < MAX_TURNS ? next_deadline(machine) : monotonic + SECOND / 100000;
   if (machine->is_halted) machine->state.next = monotonic;

@@ -13,13 +13,13 @@
 #include "../machine/instructions.h"
 #include "../machine/machine.h"
 #include "../machine/scheduler.h"
+#include "../machine/usage.h"
 #include "../time/go.h"
 #include "../time/page.h"
 #include "../time/timers.h"
 #include "resources.h"
 #include "threads.h"
 #include "users.h"
-#include <asm/prctl.h>
 #include <elf.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -98,9 +98,11 @@ void prepare_image(thread *self) {
   log_result(self, 0);
   trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
   note_started_files(self);
+  usage_of_program(machine, process->program)->starts++;
   self->credentials.keeps_privileges = false;
   process->breakpoints.count = process->goroutine = 0;
   process->probes = (probe_tables){0};
+  process->is_loader_starting = false;
   reset_monitor(process);
   pointer vdso = read_auxiliary_vector(self);
 
@@ -110,8 +112,7 @@ void prepare_image(thread *self) {
   trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)((code & ~0xFFFFL) | 0x050F));
   self->registers.rip += 2;
   self->call = (call){.number = SYS_execve, .is_performed = true};
-  // Make `cpuid` trap, so that the tracer can hide the CPU ID. Not all CPUs support this.
-  perform_as(self, SYS_arch_prctl, ARCH_SET_CPUID, 0);
+  if (!process->is_loader_starting) trap_cpuid(self);
   install_clock_page(self, vdso);
   trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)code);
   trace(PTRACE_SETREGS, self->tid, 0, &start);

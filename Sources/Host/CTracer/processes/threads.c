@@ -9,6 +9,7 @@
 #include "../machine/init.h"
 #include "../machine/machine.h"
 #include "../machine/scheduler.h"
+#include "../machine/usage.h"
 #include "../time/clocks.h"
 #include "../time/go.h"
 #include "../time/timers.h"
@@ -152,6 +153,7 @@ void reap(pid_t tid) {
 
 /// Reaps all threads of a process. The main thread comes last, because the kernel reports it only after all others.
 static void reap_threads(vt_machine *machine, process *process) {
+  charge_ended_process(machine, process);
   for (int last = 0; last < 2; last++) {
     for (size_t index = machine->thread_count; index-- > 0;) {
       thread *each = machine->threads[index];

@@ -47,7 +47,7 @@ final class HTTPCall {
 
   let deadline: Instant
   private let target: String
-  private var connection: HTTPConnection?
+  private var connection: BufferedSocket?
   private var result: Result<[UInt8], Failure>?
 
   init(_ request: HTTPRequest, _ values: [String: String], until deadline: Instant, on host: MachineHost) {
@@ -56,10 +56,10 @@ final class HTTPCall {
     self.deadline = deadline
     target = "\(name):\(request.port)\(path)"
     guard let node = host.cluster.names.firstIndex(of: name) else { return }
-    var new = HTTPConnection(host.network.stack.open(isStream: true))
+    var new = BufferedSocket(host.network.stack.open(isStream: true))
     // `connect` throws while the connection is still in progress.
     try? host.network.stack.connect(
-      new.socket, to: SocketAddress(ip: host.cluster.ip(of: node), port: request.port))
+      new.number, to: SocketAddress(ip: host.cluster.ip(of: node), port: request.port))
     let body = host.expand(request.body, values)
     let headers = [
       "Host: \(name):\(request.port)", "Accept-Encoding: gzip", "Connection: close",
@@ -86,7 +86,7 @@ final class HTTPCall {
   }
 
   func close(on host: MachineHost) {
-    if let connection = connection.take() { host.network.stack.close(connection.socket) }
+    if let connection = connection.take() { host.network.stack.close(connection.number) }
   }
 
   private func failure(_ reason: String) -> Result<[UInt8], Failure> {

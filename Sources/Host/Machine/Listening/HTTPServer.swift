@@ -19,13 +19,13 @@ final class HTTPExchange {
     var code: Int64 { Int64(rawValue.prefix(3)) ?? 0 }
   }
 
-  let request: HTTPConnection.Message
+  let request: HTTPMessage
   let method: String
   /// The decoded segments of the path.
   let path: [String]
   fileprivate var response: (status: Status, type: String, body: String)?
 
-  fileprivate init(_ request: HTTPConnection.Message) {
+  fileprivate init(_ request: HTTPMessage) {
     let words = request.start.split(separator: " ")
     self.request = request
     method = String(words.first ?? "")
@@ -60,7 +60,7 @@ final class HTTPExchange {
 /// Serves HTTP to programs, on a port of a simulated host.
 final class HTTPServer {
   private struct Client {
-    var connection: HTTPConnection
+    var connection: BufferedSocket
     var unanswered: HTTPExchange?
     var isLastRequest = false
   }
@@ -83,7 +83,7 @@ final class HTTPServer {
       serve(&clients[index], on: host, handle)
       let client = clients[index]
       let isDone = client.connection.isAtEnd || client.isLastRequest && !client.connection.hasUnsentBytes
-      if isDone, client.unanswered == nil { host.network.stack.close(clients.remove(at: index).connection.socket) }
+      if isDone, client.unanswered == nil { host.network.stack.close(clients.remove(at: index).connection.number) }
     }
   }
 
@@ -104,7 +104,7 @@ final class HTTPServer {
   }
 
   func close(on host: MachineHost) {
-    for client in exchange(&clients, with: []) { host.network.stack.close(client.connection.socket) }
+    for client in exchange(&clients, with: []) { host.network.stack.close(client.connection.number) }
     if let socket = listener.take() { host.network.stack.close(socket) }
   }
 }

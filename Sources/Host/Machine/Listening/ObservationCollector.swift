@@ -49,7 +49,7 @@ struct ObservationCollector {
     if firstParseError == nil, let first = parseErrors.first {
       firstParseError = "at \(HumanFormat.moment(now.nanoseconds)), \(host.name) \(host.secrets.sanitized(first))"
     }
-    if let health = host.program.health, host.index < host.cluster.nodes, host.history.hasServed {
+    if host.index < host.cluster.nodes, host.history.hasServed, let health = host.health {
       let position = report.health.firstIndex { $0.process == host.index } ?? report.health.count
       if position == report.health.count {
         report.health.append(HealthRecord(process: host.index, delay: health.interval + health.timeout))

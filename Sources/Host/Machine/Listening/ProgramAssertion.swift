@@ -45,9 +45,9 @@ enum ProgramAssertion {
   /// logger prefix or interleaved output, is ignored.
   init?(_ whole: String) {
     // Reject ordinary lines cheaply, because servers write many of them.
-    guard let start = whole.utf8.firstIndex(of: UInt8(ascii: "{")),
-      whole.utf8[start...].firstRange(of: #"assert""#.utf8) != nil
-    else { return nil }
+    guard whole.containsBytes(of: #"assert""#), let start = whole.utf8.firstIndex(of: UInt8(ascii: "{")) else {
+      return nil
+    }
     let line = String(whole[start...])
     func invalid(_ expected: String) -> Self {
       .malformed("wrote the assertion '\(line.prefix(200))'; expected \(expected)")

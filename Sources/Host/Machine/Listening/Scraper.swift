@@ -22,7 +22,7 @@ struct Scrape {
 /// Scrapes the server's metrics at a fixed interval once the cluster is ready.
 final class Scraper: HostTask {
   private let settings: ServerSettings.Program.Metrics
-  private var connection: HTTPConnection?
+  private var connection: BufferedSocket?
   private var startedAt = Instant.zero
   private(set) var deadline = Instant.zero
 
@@ -50,9 +50,9 @@ final class Scraper: HostTask {
   private func begin(on host: MachineHost) {
     startedAt = host.clock
     guard let address = host.network.stack.listener(on: settings.port) else { return finish([], on: host) }
-    var new = HTTPConnection(host.network.stack.open(isStream: true))
+    var new = BufferedSocket(host.network.stack.open(isStream: true))
     // `connect` throws while the connection is still in progress.
-    try? host.network.stack.connect(new.socket, to: address)
+    try? host.network.stack.connect(new.number, to: address)
     new.send(
       "GET \(settings.path) HTTP/1.1",
       ["Host: \(host.name):\(settings.port)", "Accept: text/plain;version=0.0.4", "Connection: close"])
@@ -68,10 +68,10 @@ final class Scraper: HostTask {
   }
 
   func end(on host: MachineHost) {
-    if let connection = connection.take() { host.network.stack.close(connection.socket) }
+    if let connection = connection.take() { host.network.stack.close(connection.number) }
   }
 
-  private func samples(in response: HTTPConnection.Message, on host: MachineHost) -> [Scrape.Sample] {
+  private func samples(in response: HTTPMessage, on host: MachineHost) -> [Scrape.Sample] {
     func reportInvalid(_ found: String, _ expected: String) -> [Scrape.Sample] {
       host.stepObservations.parseErrors.append(
         "responded to the scrape of :\(settings.port)\(settings.path) with \(found); expected \(expected)")

@@ -53,25 +53,22 @@ final class NameServer: HostTask {
       let name = cluster.host(at: address).map { cluster.names[$0] }
       return (query.response(name: name, timeToLive: timeToLive), .zero)
     }
-    let owners = host.hosts(named: query.name)
-    host.lookups.resolvedHosts.formUnion(owners)
-    func response(_ addresses: [UInt32]) -> [UInt8] {
-      query.response(addresses: owners.map { addresses[$0] }, timeToLive: timeToLive)
-    }
-    guard let (fault, earlierAddresses) = host.lookups.faults.last else {
-      return (response(cluster.addresses), .zero)
-    }
-    if fault.lookups != .stale || response(earlierAddresses) != response(cluster.addresses) {
-      host.observer.notifications.append(.effect(.lookupsAffected, of: FaultAction(fault)))
-    }
-    switch fault.lookups {
-    case .fail: return (query.response(.serverFailure), .zero)
+    switch host.lookUp(host.hosts(named: query.name)) {
+    case .found(let addresses, let delay):
+      return (query.response(addresses: addresses, timeToLive: timeToLive), delay)
+    case .serverFailure: return (query.response(.serverFailure), .zero)
     case .notFound: return (query.response(.noSuchName), .zero)
-    case .timeOut: return nil
-    case .slow: return (response(cluster.addresses), fault.delay)
-    case .stale: return (response(earlierAddresses), .zero)
+    case .dropped: return nil
     }
   }
+}
+
+/// The result of resolving a host name.
+enum NameLookup {
+  /// `addresses` is empty if no host has the name.
+  case found(_ addresses: [UInt32], after: Nanoseconds)
+  /// The results that only a fault causes.
+  case serverFailure, notFound, dropped
 }
 
 /// What a host's name server keeps across the host's crashes.
@@ -89,6 +86,24 @@ struct NameLookups {
 }
 
 extension MachineHost {
+  /// Resolves a name of the hosts `owners`, subject to the active DNS faults.
+  func lookUp(_ owners: [Int]) -> NameLookup {
+    lookups.resolvedHosts.formUnion(owners)
+    let current = owners.map { cluster.addresses[$0] }
+    guard let (fault, earlierAddresses) = lookups.faults.last else { return .found(current, after: .zero) }
+    let earlier = owners.map { earlierAddresses[$0] }
+    if fault.lookups != .stale || earlier != current {
+      observer.notifications.append(.effect(.lookupsAffected, of: FaultAction(fault)))
+    }
+    switch fault.lookups {
+    case .fail: return .serverFailure
+    case .notFound: return .notFound
+    case .timeOut: return .dropped
+    case .slow: return .found(current, after: fault.delay)
+    case .stale: return .found(earlier, after: .zero)
+    }
+  }
+
   /// Returns the indices of the hosts that have a lowercase name or alias.
   func hosts(named name: String) -> [Int] {
     (image?.hosts ?? []).filter { $0.name.lowercased() == name }.compactMap { cluster.owner(of: $0.ip) }

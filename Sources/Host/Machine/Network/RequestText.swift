@@ -11,6 +11,7 @@ package enum RequestText {
   private static let maxVariants = 4
   /// The beginning of application data in TLS 1.2 and 1.3 (RFC 8446, section 5.2).
   private static let encryptedRecordHeader: [UInt8] = [23, 3, 3]
+  private static let httpVersion = Array(" HTTP/1.".utf8)
   /// A PostgreSQL message begins with its type and its length, either of which may look like a letter.
   private static let postgresHeaderSize = 5
 
@@ -24,7 +25,8 @@ package enum RequestText {
     guard !payload.starts(with: encryptedRecordHeader) else { return "" }
     let isPostgres = payload.count > postgresHeaderSize && payload[1] == 0 && payload[2] == 0
     var head = payload.dropFirst(isPostgres ? postgresHeaderSize : 0).prefix(maxBytes)
-    if let version = head.firstRange(of: " HTTP/1.".utf8) { head = head[..<version.lowerBound] }
+    let version = head.indices.first { head[$0] == httpVersion[0] && head[$0...].starts(with: httpVersion) }
+    if let version { head = head[..<version] }
     let words = head.split { !isLetter($0) && !isDigit($0) && $0 != UInt8(ascii: "_") }.filter { word in
       let digits = word.count(where: isDigit)
       let isID =

@@ -2,35 +2,45 @@ import CFaultlineClients
 import FaultlineLanguage
 import FaultlineWorkloads
 
-/// The clients that ship with Faultline. Their sources are in the `Clients` directory.
+/// The clients that ship with Faultline. Those in `ProtocolClients` run in the simulator itself. The others are Python
+/// programs in `Clients`, most of which use a real driver.
 enum BuiltInClient: String, CaseIterable, Sendable {
-  case etcd, http, mariadb, mongodb, mysql, nats, postgres, redis, zookeeper
+  case etcd, http, mariadb, mongodb, mysql, nats, postgres, redis
+  case redisPy = "redis-py"
+  case zookeeper
+
+  /// A Python program, and what it needs.
+  struct Script {
+    fileprivate let text: UnsafePointer<CChar>
+    /// The driver and its Debian package; nil if the standard library is enough.
+    fileprivate let driver: String?
+
+    var source: String { String(cString: text) }
+    var requirement: String { "Python 3" + (driver.map { " with \($0)" } ?? "") }
+  }
 
   /// The source of the Python module shared by the built-in clients, which custom clients can also import.
   static let library = String(cString: faultline_client_library)
 
-  var source: String {
-    let text: UnsafePointer<CChar> =
-      switch self {
-      case .etcd: faultline_client_etcd
-      case .http: faultline_client_http
-      case .mariadb, .mysql, .postgres: faultline_client_sql
-      case .mongodb: faultline_client_mongodb
-      case .nats: faultline_client_nats
-      case .redis: faultline_client_redis
-      case .zookeeper: faultline_client_zookeeper
-      }
-    return String(cString: text)
+  /// The implementation of a client that needs no process; nil if the client is a script.
+  var inProcess: (any ProtocolClient.Type)? {
+    switch self {
+    case .etcd: EtcdClient.self
+    case .http: HTTPStoreClient.self
+    case .redis: RedisClient.self
+    default: nil
+    }
   }
 
-  var requirement: String {
+  var script: Script? {
     switch self {
-    case .etcd, .http, .nats: "Python 3"
-    case .mariadb, .mysql: "Python 3 with PyMySQL (python3-pymysql)"
-    case .mongodb: "Python 3 with PyMongo (python3-pymongo)"
-    case .postgres: "Python 3 with psycopg2 (python3-psycopg2)"
-    case .redis: "Python 3 with redis-py (python3-redis)"
-    case .zookeeper: "Python 3 with Kazoo (python3-kazoo)"
+    case .etcd, .http, .redis: nil
+    case .mariadb, .mysql: Script(text: faultline_client_sql, driver: "PyMySQL (python3-pymysql)")
+    case .mongodb: Script(text: faultline_client_mongodb, driver: "PyMongo (python3-pymongo)")
+    case .nats: Script(text: faultline_client_nats, driver: nil)
+    case .postgres: Script(text: faultline_client_sql, driver: "psycopg2 (python3-psycopg2)")
+    case .redisPy: Script(text: faultline_client_redis, driver: "redis-py (python3-redis)")
+    case .zookeeper: Script(text: faultline_client_zookeeper, driver: "Kazoo (python3-kazoo)")
     }
   }
 
@@ -42,7 +52,8 @@ enum BuiltInClient: String, CaseIterable, Sendable {
     case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation", "rollback_every"]
     case .mongodb: ["port", "read_concern", "write_concern"]
     case .nats: ["port", "replicas"]
-    case .redis: ["port", "lease", "user", "password"]
+    case .redis: ["port", "lease", "user", "password", "sentinel"]
+    case .redisPy: ["port", "lease", "user", "password"]
     case .zookeeper: ["port", "lease", "reads"]
     }
   }
@@ -65,6 +76,12 @@ enum BuiltInClient: String, CaseIterable, Sendable {
       guard let seconds = Double(try field.text(expected)), seconds > 0, seconds.isFinite else {
         throw field.mismatch(expected: expected)
       }
+    case "path":
+      let expected = "a URL path such as /keys/"
+      let path = try field.text(expected)
+      guard path.hasPrefix("/"), !path.contains(where: \.isWhitespace) else {
+        throw field.mismatch(expected: expected)
+      }
     case "reads": _ = try field.word(of: ["local", "linearizable"])
     case "read_concern": _ = try field.word(of: ["local", "available", "majority", "linearizable", "snapshot"])
     case "isolation":
@@ -79,7 +96,7 @@ enum BuiltInClient: String, CaseIterable, Sendable {
   func canRun(_ workload: any Workload) -> Bool {
     switch workload {
     case is Watch: self == .etcd
-    case is Lock: [.etcd, .redis, .zookeeper].contains(self)
+    case is Lock: [.etcd, .redis, .redisPy, .zookeeper].contains(self)
     case is RandomTransactions, is LongFork, is Bank: self != .http && self != .nats
     case is Register where self == .http: Set(workload.functions).isSubset(of: [.get, .put, .delete])
     case is Echo, is Broadcast, is TestRuns: false
@@ -89,9 +106,9 @@ enum BuiltInClient: String, CaseIterable, Sendable {
     }
   }
 
-  /// The command that starts the client. Clients that need no third-party packages run with `python3 -S`, which
-  /// starts faster.
-  var command: ServerCommand {
-    .list(["python3"] + ([.etcd, .http, .nats].contains(self) ? ["-S"] : []) + ["client.py", rawValue])
+  /// The command that starts the client's script; nil if it has none. A script without a driver runs with
+  /// `python3 -S`, which starts faster.
+  var command: ServerCommand? {
+    script.map { .list(["python3"] + ($0.driver == nil ? ["-S"] : []) + ["client.py", rawValue]) }
   }
 }

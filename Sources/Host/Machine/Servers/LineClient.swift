@@ -7,7 +7,7 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 
 /// A client backed by a long-running program, which reads one operation at a time as a JSON line and responds with
-/// a `ClientMessage`.
+/// a `ClientMessage`. An `InProcessClient` can take the place of that program.
 ///
 /// If the program times out, it is killed to discard the operation's state, and restarted for the next operation.
 final class LineClient: HostRole {
@@ -39,6 +39,7 @@ final class LineClient: HostRole {
   }
 
   var program: ServerSettings.Program? { settings.program }
+  var startsProcesses: Bool { settings.client.builtIn?.inProcess == nil }
 
   /// Returns the client's default server, which it uses unless an operation specifies another.
   private func server(on host: MachineHost) -> String { settings.server(choice: UInt64(settings.number), on: host) }
@@ -48,7 +49,9 @@ final class LineClient: HostRole {
   private var startAt: Instant { plan.start - min(.milliseconds(100), plan.start - .zero) }
 
   var deadline: Instant {
-    starts == 0 ? startAt : min(current?.deadline ?? .never, waiting.first?.deadline ?? .never)
+    guard starts > 0 else { return startAt }
+    let ownDeadline = (process as? InProcessClient)?.deadline ?? .never
+    return min(current?.deadline ?? .never, waiting.first?.deadline ?? .never, ownDeadline)
   }
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
@@ -94,21 +97,26 @@ final class LineClient: HostRole {
   /// Launches the client program. `first` is the server to which the first operation is sent, or nil to use the
   /// client's default server.
   private func start(for first: String? = nil, on host: MachineHost) throws {
+    defer { starts += 1 }
+    if let kind = settings.client.builtIn?.inProcess {
+      process = InProcessClient(
+        kind, settings, timeout: plan.timeout, firstServer: first ?? server(on: host),
+        seed: host.seeds.seed(ofProcess: starts), on: host)
+      return host.wake()
+    }
     var program = settings.program
-    var command = settings.client.command ?? .list([])
+    let command = settings.client.command ?? settings.client.builtIn?.command ?? .list([])
     let searchPath = [program.effectiveEnvironment["PYTHONPATH"], MachineImage.workingDirectory]
     program.environment["PYTHONPATH"] = searchPath.compactMap(\.self).joined(separator: ":")
     program.environment["FAULTLINE_SERVER"] = program.environment["FAULTLINE_SERVER"] ?? first ?? server(on: host)
     program.environment["FAULTLINE_OPTIONS"] = Value.map(settings.client.options.mapValues(Value.text)).json
     if settings.client.isKept { program.environment["FAULTLINE_KEEP_CLIENTS"] = "1" }
     if starts == 0 { try host.disk?.create("faultline_client.py", BuiltInClient.library) }
-    if let builtIn = settings.client.builtIn {
-      if starts == 0 { try host.disk?.create("client.py", builtIn.source) }
-      command = builtIn.command
+    if let script = settings.client.builtIn?.script {
+      if starts == 0 { try host.disk?.create("client.py", script.source) }
       program.environment["FAULTLINE_TIMEOUT_NS"] = "\(plan.timeout.count)"
     }
     process = try program.launch(command, number: starts, hasInput: true, mergesOutput: false, on: host)
-    starts += 1
   }
 
   private func send(_ call: PendingCall, on host: MachineHost) throws {
@@ -152,9 +160,11 @@ final class LineClient: HostRole {
     }
     guard let end = process.end else { return }
     let failure = host.failure(after: end, of: process)
-    guard let builtIn = settings.client.builtIn else { throw failure.attributedToClient }
+    guard let builtIn = settings.client.builtIn, let script = builtIn.script else {
+      throw failure.attributedToClient
+    }
     throw ProcessFailure(
-      brokenClient: "\(failure.detail). The client `\(builtIn.rawValue)` needs \(builtIn.requirement)")
+      brokenClient: "\(failure.detail). The client `\(builtIn.rawValue)` needs \(script.requirement)")
   }
 
   private func end(with outcome: Outcome, on host: MachineHost) {

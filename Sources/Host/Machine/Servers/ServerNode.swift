@@ -280,6 +280,7 @@ final class ServerNode: HostRole {
     phase = .running
     host.dispensableCalls.start(settings)
     host.stepObservations.hasStartedServer = true
+    host.usage.recordServerStart(on: host.virtual, at: host.clock)
     // A server that restarts within the same host incarnation gets a new random seed.
     let first = host.seeds.nextServerNumber()
     processes = try settings.commands(expandingLists: host.expandLists).enumerated().map { position, each in

@@ -207,6 +207,9 @@ struct ClientSetup: Sendable {
   var choosesServers = false
   /// Whether the client propagates trace context, which it does if any server exports traces.
   var passesContext = false
+  /// The host names that the client can resolve, and whether it resolves them through the name server.
+  var hosts: [(name: String, ip: UInt32)] = []
+  var usesNameServer = false
 
   var client: ServerSettings.Client { program.client }
 

@@ -315,6 +315,8 @@ extension ServerSettings: ProcessSettings {
       setup.number = (index - nodes.count) / clients.count
       setup.choosesServers = !namesServers
       setup.passesContext = passesContext
+      setup.hosts = addresses
+      setup.usesNameServer = !listsHosts
       guard workload.isGenerated else {
         return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration)
       }
@@ -374,7 +376,7 @@ extension ServerSettings: ProcessSettings {
 
   package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
     var checker = MachineChecker()
-    if hasServices { checker.services = (self, CallLog()) }
+    if hasServices { checker.serviceSettings = self }
     if membership != nil { checker.groupRecorder = GroupRecorder(scenario, healing: healing?.healer) }
     return checker
   }

@@ -74,7 +74,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
 
   init(probing directory: String) { entries = [(VT_OVERLAY, "/probe", directory)] }
 
-  private init(_ options: LayoutOptions) throws {
+  init(_ options: LayoutOptions) throws {
     func resolved(_ path: String) throws -> String {
       guard let normalized = options.image.files.resolve(path), normalized != "/",
         !Self.reservedPaths.contains(where: normalized.isWithin)

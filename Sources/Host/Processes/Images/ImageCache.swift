@@ -6,7 +6,7 @@ import Foundation
 
 /// Fetches and unpacks one image into the cache, using skopeo and umoci.
 ///
-///     verified/DIGEST/   config.json, original.json and rootfs; created atomically and never modified
+///     verified/DIGEST/   config.json, original.json and rootfs; created atomically; see also `ImageBytecode`
 ///     sources/NAME       a symlink to the config.json of the image last loaded from this source
 ///     stamps/NAME        a fingerprint of the source at that time
 ///     work/              scratch space for the holder of the cache lock
@@ -56,6 +56,32 @@ package struct ImageCache {
   }
 
   func load() throws -> ContainerImage {
+    let image = try loadFiles()
+    guard !ImageBytecode.missing(in: image).isEmpty, VirtualMachine.overlayUnavailableReason == nil else {
+      return image
+    }
+    let lock = lockCache()
+    defer { close(lock) }
+    for bytecode in ImageBytecode.missing(in: image) {
+      announce("Compiling the Python standard library of")
+      try bytecode.compile()
+    }
+    return image
+  }
+
+  /// Waits until no other process changes the cache. Closing the returned descriptor releases the lock.
+  private func lockCache() -> Int32 {
+    let lock = open(directory, O_RDONLY | O_CLOEXEC)
+    flock(lock, LOCK_EX)
+    return lock
+  }
+
+  private func announce(_ work: String) {
+    guard isatty(2) == 1 else { return }
+    FileHandle.standardError.write(Data("\(work) image \(quoted(source, limit: 200)).\n".utf8))
+  }
+
+  private func loadFiles() throws -> ContainerImage {
     let name = String(
       String(source.unicodeScalars.map { $0 == "/" || !$0.isASCII ? "_" : Character($0) }).suffix(200))
     let record = "\(directory)/sources/\(name)"
@@ -69,16 +95,13 @@ package struct ImageCache {
     }
     if let image = cached() { return image }
     for part in ["verified", "sources", "stamps"] { try makeDirectory("\(directory)/\(part)") }
-    let lock = open(directory, O_RDONLY | O_CLOEXEC)
+    let lock = lockCache()
     defer { close(lock) }
-    flock(lock, LOCK_EX)
     if let image = cached() { return image }
     Self.remove(work)
     defer { Self.remove(work) }
     try makeDirectory(work)
-    if isatty(2) == 1 {
-      FileHandle.standardError.write(Data("Unpacking and caching image \(quoted(source, limit: 200)).\n".utf8))
-    }
+    announce("Unpacking and caching")
     let digest = try kind == .root ? copyRoot() : unpack()
     // Two sources can map to the same name. After an interruption, one's stamp must not validate the other's image.
     unlink(stampFile)
