@@ -240,7 +240,7 @@ let library: [Target] = [
   target("Library/Hunting", "Faultline Triage"),
   target("Library/CommandCore", "Runner", [arguments]),
   target(
-    "Library/Command", "CommandCore Faultline Strategies Observability Recordings HistoryChecking",
+    "Library/Command", "CommandCore Faultline Strategies Observability Recordings HistoryChecking Policies",
     [arguments]),
 ]
 

@@ -123,6 +123,7 @@ nav:
           - docs/reference/healing.md
           - docs/reference/cluster-healing.md
           - docs/reference/policy-protocol.md
+          - docs/reference/score.md
           - docs/reference/crdt.md
           - docs/reference/identity.md
           - docs/reference/certificate-validation.md

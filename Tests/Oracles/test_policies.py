@@ -57,13 +57,23 @@ def test_the_documented_planner_heals_the_documented_scenario(tmp_path):
 
 
 def test_the_default_policy_does_no_harm_where_the_rules_policy_does(tmp_path):
-    done = faultline("score", "--policy", "rules", "--policy", "guarded", "--seeds", "1..1", "--out", tmp_path)
+    policies = ("--policy", "rules", "--policy", "guarded")
+    done = faultline("score", "scenarios/mesh/suite", *policies, "--seeds", "1..1", "--out", tmp_path)
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(tmp_path / "runs.csv").pivot(index="scenario", columns="policy", values="utility")
     assert len(utility) == 14 and (utility["guarded"] >= utility["none"] - 1).all()
     assert (utility.max(axis=1) - utility["none"] >= 5).sum() >= 8
     for scenario in "common-cause", "wrong-sensor":
         assert utility["rules"][scenario] < utility["none"][scenario] - 20
+
+
+def test_following_the_playbook_earns_no_points_in_a_cluster(tmp_path):
+    done = faultline("score", "--system", "cluster", "--policy", "rules", "--seeds", "1..1", "--out", tmp_path)
+    assert done.returncode == 0, done.stderr
+    runs = pandas.read_csv(tmp_path / "runs.csv")
+    assert (runs["utility"] <= runs["utility_at_0"]).all()
+    utility = runs.groupby("policy")["utility"].mean()
+    assert utility["rules"] > utility["none"] + 10
 
 
 def summary(scenario, *settings):

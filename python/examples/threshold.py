@@ -9,23 +9,24 @@ Score it from a checkout, or with the wheel installed:
 import json
 import sys
 
-DISRUPTIVE = ("restart", "failover", "quarantine")
+MOVES_KEYS = ("failover", "quarantine")
 
 
 def plan(request):
     observation = request["observation"]
-    is_slow = observation["latency"] > observation["timeout"] / 2
+    is_slow = observation["latency"] > observation["timeout"] / 3
+    is_affected = is_slow or request["cause"] not in ("cpu_saturation", "runaway")
+    is_false_alarm = request["cause"] == "memory_pressure" and observation["memory_growth"] == 0
+    if not is_affected or is_false_alarm:
+        return {"wait": 1}
+    # A restart loses the node's clients for a while, so this planner never chooses it.
     for remedy in request["remedies"]:
-        if remedy in DISRUPTIVE and observation["peer_load"] > 0.85:
+        if remedy == "restart" or remedy == "throttle" and not is_slow:
             continue
-        if remedy == "throttle" and not is_slow:
-            continue
-        if request["cause"] == "runaway" and not is_slow:
-            continue
-        if request["cause"] == "memory_pressure" and observation["memory_growth"] == 0:
+        if remedy in MOVES_KEYS and (observation["peer_load"] > 0.7 or request["cause"] == "cpu_saturation"):
             continue
         return {"remedy": remedy}
-    return {"wait": 2}
+    return {"wait": 1}
 
 
 for line in sys.stdin:

@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-slow-disk
-description: A node's syncs time out. It responds without waiting for them until its disk recovers.
+description: A node's syncs time out, and it may not hand over its keys. It responds without waiting for them until its disk recovers.
 duration: 130s
 cluster:
   nodes: 12
@@ -13,7 +13,7 @@ cluster:
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
     dependencies: {log: true}
-    healing: {interval: 3s}
+    healing: {interval: 3s, remediations: [degrade]}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -25,6 +25,8 @@ package struct SweepGrid {
   /// For each element of `sets`, the scenarios of the grid points that start real processes.
   private(set) var pointsWithProcesses: [[Scenario]] = []
 
+  package init() {}
+
   /// Reads the scenarios and expands their grids.
   ///
   /// - Parameters:
@@ -72,6 +74,15 @@ package struct SweepGrid {
       grid.pointsWithProcesses.append(withProcesses)
     }
     return grid
+  }
+
+  /// Adds the points of another grid, whose scenarios must have other names.
+  package mutating func append(_ other: SweepGrid) {
+    points += other.points.map {
+      Point(set: sets.count + $0.set, number: $0.number, text: $0.text, seeds: $0.seeds)
+    }
+    sets += other.sets
+    pointsWithProcesses += other.pointsWithProcesses
   }
 
   /// Returns the scenario's seed, followed by those that the scenario of a finding needs after a rebuild.

@@ -206,7 +206,7 @@ package struct Run: Sendable {
     let liveness = LivenessEvaluator(self, clients, processes, interrupted: simulation.interruptedActions)
     let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     var found = checker.violations + evaluation.violations
-    if isComplete, isReplayable, let violation = checker.checkUnusedPolicy(programs, at: simulation.now) {
+    if isComplete, isReplayable, let violation = checker.checkPolicy(programs, at: simulation.now) {
       // Ctrl-C also fails the check, but says nothing about the policy.
       guard shouldContinue() else { return nil }
       found.append(violation)

@@ -210,8 +210,8 @@ package struct MachineChecker: ProgramChecker {
       "\(name) never started its server, because its setup command was still running when the run ended")
   }
 
-  package func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation? {
-    host?.lifecycle.healing?.settings.healer.externalPolicy?.violationIfUnused(at: end)
+  package func checkPolicy(_ programs: [Watched], at end: Instant) -> Violation? {
+    host?.lifecycle.healing?.settings.healer.policyProcesses?.violation(at: end)
   }
 
   package static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64)

@@ -40,7 +40,7 @@ package final class InputRecorder: StepRecorder, @unchecked Sendable {
     if file != nil { encoder.add(input, context, effects) }
   }
 
-  package func add(_ response: ExternalPolicy.Response) {
+  package func add(_ response: PolicyProcesses.Response) {
     if file != nil { encoder.add(response) }
   }
 

@@ -9,7 +9,7 @@ import FaultlineRaftKVProgram
 private enum ResponseTag: UInt8 { case line = 0x80, failure }
 
 extension WireWriter {
-  mutating func write(_ response: ExternalPolicy.Response) {
+  mutating func write(_ response: PolicyProcesses.Response) {
     switch response {
     case .success(let line):
       write(ResponseTag.line.rawValue)
@@ -78,8 +78,8 @@ extension WireWriter {
 
 extension WireReader {
   /// Reads the policy responses that precede an input, if any.
-  mutating func policyResponses() throws(WireError) -> [ExternalPolicy.Response] {
-    var responses: [ExternalPolicy.Response] = []
+  mutating func policyResponses() throws(WireError) -> [PolicyProcesses.Response] {
+    var responses: [PolicyProcesses.Response] = []
     var ahead = self
     while let tag = ResponseTag(rawValue: try ahead.byte()) {
       let text = String(decoding: try ahead.string(), as: UTF8.self)

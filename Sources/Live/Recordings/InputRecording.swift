@@ -38,7 +38,7 @@ package struct InputRecording: Sendable {
 
   package struct Step: Sendable {
     /// What an external policy responded during the step. A replay must not depend on that program, or run it.
-    let policyResponses: [ExternalPolicy.Response]
+    let policyResponses: [PolicyProcesses.Response]
     let input: Input<RaftKV>
     let monotonic: Instant
     let wall: Instant
@@ -57,7 +57,7 @@ package struct InputRecording: Sendable {
     package var digest: UInt64 { effects.words.low }
 
     /// Adds a response that belongs to the next step.
-    package mutating func add(_ response: ExternalPolicy.Response) { steps.write(response) }
+    package mutating func add(_ response: PolicyProcesses.Response) { steps.write(response) }
 
     package mutating func add(_ input: Input<RaftKV>, _ context: StepContext, _ done: Effects<RaftKV>) {
       effects.fold(done)

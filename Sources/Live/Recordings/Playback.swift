@@ -95,7 +95,7 @@ package struct Playback {
     var states = recordings.map {
       (choices: Choices(seed: $0.header.seed), draws: DrawCounters(), effects: Digest())
     }
-    var policies = [ExternalPolicy?](repeating: nil, count: recordings.count)
+    var policies = [PolicyProcesses?](repeating: nil, count: recordings.count)
     for (time, event) in events where time <= .zero + plan.duration {
       cluster.advance(to: time)
       switch event {
@@ -108,7 +108,7 @@ package struct Playback {
         let step = recordings[index].steps[number]
         if number == 0 {
           let program = try program(header, plan)
-          policies[index] = program.externalPolicy
+          policies[index] = program.policyProcesses
           cluster.load(program, into: header.process)
         }
         policies[index]?.recordedResponses = step.policyResponses[...]

@@ -55,6 +55,8 @@ struct CallerView: Sendable {
     var lastFailure: Instant
     /// The number of liveness checks that the owner has answered during the current outage.
     var answeredChecks = 0
+    /// The sum of the callers' failure shares, in ppm, smoothed over the cycles of the current outage.
+    var severity: UInt64 = 0
   }
 
   /// The fraction of failed requests from which an owner has an outage, in ppm.
@@ -63,8 +65,12 @@ struct CallerView: Sendable {
   private static let outageWindow = Nanoseconds.seconds(60)
   /// One answered check is not enough, because reports still arrive for a cycle after an outage has ended.
   private static let checksForGrayFailure = 2
-  /// If more than one in this many owners fail, the cause is probably overload or the network, and evictions would harm.
+  /// If more than one in this many owners fail, the cause is probably overload or the network. Only an owner that
+  /// fails more than `percentOfMedian` of the typical one is then blamed.
   private static let outlierRatio = 3
+  private static let percentOfMedian: UInt64 = 150
+  /// An owner is blamed only if it fails nearly as often as the worst one.
+  private static let percentOfWorst: UInt64 = 75
 
   /// The latest report of each caller. Iterated only to add up integers, so the order does not matter.
   private var reports: [NodeID: (report: FailureReport, expiry: Instant)] = [:]
@@ -121,6 +127,8 @@ struct CallerView: Sendable {
       var record = outages[owner] ?? Outages(lastFailure: now)
       if record.since == nil { record = Outages(count: record.count + 1, since: now, lastFailure: now) }
       record.lastFailure = now
+      let total = totals[owner, default: 0]
+      record.severity = record.severity == 0 ? total : (record.severity + total) / 2
       outages[owner] = record
     }
   }
@@ -129,9 +137,15 @@ struct CallerView: Sendable {
   /// answered checks is left to the failure detector for `detectionTime`.
   func unresponsiveOwners(among owners: Int, at now: Instant, detectionTime: Nanoseconds) -> [NodeID] {
     let failing = failing
-    guard failing.count * Self.outlierRatio <= max(owners, Self.outlierRatio) else { return [] }
+    let severities = failing.compactMap { outages[$0]?.severity }.sorted()
+    guard let worst = severities.last else { return [] }
+    let isWidespread = failing.count * Self.outlierRatio > max(owners, Self.outlierRatio)
+    // An owner that loses responses also loses those that it forwards, so that other owners fail to a lesser degree.
+    let nearWorst = worst * Self.percentOfWorst / 100
+    let aboveMedian = severities[severities.count / 2] * Self.percentOfMedian / 100
+    let least = isWidespread ? max(nearWorst, aboveMedian) : nearWorst
     return failing.filter { owner in
-      guard let record = outages[owner], let since = record.since else { return false }
+      guard let record = outages[owner], let since = record.since, record.severity >= least else { return false }
       return record.answeredChecks >= Self.checksForGrayFailure || record.count > 1 || now - since >= detectionTime
     }
   }

@@ -10,6 +10,8 @@ public struct DependencySettings: Hashable, Sendable {
   /// The node that resolves the addresses of upstream nodes, and the TTL of a lookup result.
   package var nameService: NodeID?
   package var timeToLive = Nanoseconds.seconds(10)
+  /// The time after their expiry at which half of the addresses are wrong; nil if they never change.
+  var addressLifetime: Nanoseconds?
   /// The capacity of a node's cache of fetched data, and the size of one entry, in bytes.
   package var cache: UInt64 = 0
   package var entry: UInt64 = 1 << 16
@@ -106,6 +108,18 @@ package struct Dependencies: Sendable {
     let all = health.filter { $0.target.metric == .upstream }
     let best = all.filter { rank($0) == all.map(rank).min() }
     return best.isEmpty ? nil : best[fetches % best.count]
+  }
+
+  /// Returns whether the address that this node has for a key's data is wrong, because it expired too long ago.
+  func isAddressWrong(of key: UInt64, at now: Instant) -> Bool {
+    guard let lifetime = settings.addressLifetime, settings.nameService != nil, now > addressesExpire else {
+      return false
+    }
+    // A node that has never resolved the addresses has none.
+    guard addressesExpire > Instant(nanoseconds: .min) else { return true }
+    let age = (now - addressesExpire).seconds
+    // The inverted key keeps the result independent of the key's owner.
+    return PortableMath.unit(avalanche(~key)) < age / (age + lifetime.seconds)
   }
 
   func health(of metric: Metric) -> Health? { health.first { $0.target.metric == metric } }

@@ -103,8 +103,9 @@ extension HealingSettings {
       )
       .page("reference/healing.md#detectors")
       Key<HealingSettings>.policy(
-        among: PolicyCatalog.all + [.oracle],
-        documented: "`none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`", \.loop.policy, \.command)
+        among: PolicyCatalog.all + [.oracle], permanent: [.throttle, .degrade, .scaleUp],
+        documented: "`none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, `{always: [throttle]}`",
+        \.loop.policy, \.command)
       Key(
         "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
         "The virtual time that each policy decision takes. Does not apply to `none` and `rules`.")

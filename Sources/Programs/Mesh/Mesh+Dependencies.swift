@@ -59,6 +59,10 @@ extension Mesh {
     if dependencies!.value.calls.count == 1 { effects.append(.setTimer(Self.dependencyTimer, after: timeout)) }
     if target.metric == .disk {
       syncLog(&effects)
+    } else if target.metric == .upstream, let job,
+      dependencies!.value.isAddressWrong(of: job.operation.key, at: now)
+    {
+      // Nobody responds at that address, so the call times out.
     } else if target.subject == id {
       receive(.result(number), from: id, at: now, &effects)
     } else {

@@ -5,6 +5,9 @@ import FaultlinePrimitives
 
 /// Collects the measurements that a node passes to its policy.
 extension Mesh {
+  /// The number of requests over which the CPU time per request is averaged.
+  private static let workSamples = 200.0
+
   var situation: Situation {
     var situation = healing.situation
     situation[.peerLoad] = Self.whole(peerLoad * 1e6)
@@ -69,7 +72,12 @@ extension Mesh {
     let ended = Int64(serving.served + serving.rejected)
     situation[.arrivals] = Self.whole(
       Double(ended + Int64(serving.jobs.count) - situation[.backlog]) * 1e3 / elapsed)
-    if serving.served > 0 { situation[.work] = Self.whole(Double(reading.own) * elapsed / Double(serving.served)) }
+    if serving.served > 0 {
+      // One cycle has too few requests to tell an overload from chance.
+      let earlier = situation[.work] > 0 ? Self.workSamples : 0
+      let total = Double(situation[.work]) * earlier + Double(reading.own) * elapsed
+      situation[.work] = Self.whole(total / (earlier + Double(serving.served)))
+    }
     // If requests were queued but none completed, they waited for the whole cycle.
     let waited = situation[.backlog] > 0 ? Self.whole(elapsed * 1e6) : 0
     situation[.latency] = serving.served > 0 ? serving.time.count / Int64(serving.served) / 1_000 : waited
@@ -100,10 +108,15 @@ extension Mesh {
     situation[.memoryGrowth] = situation[.memory] == before[.memory] ? 0 : Self.whole(Double(growth) / elapsed)
   }
 
-  /// Whether this node is overloaded or recently stalled, and so may soon hand over its keys.
+  /// Whether this node is overloaded, has a slow disk or recently stalled, and so may soon hand over its keys.
   private func isUnhealthy(_ situation: Situation, at now: Instant) -> Bool {
     // A node that stalled is likely to stall again. Compare route flap damping (RFC 2439).
     if let stall = healing.stalledAt, now - stall < .seconds(30) { return true }
+    if let disk = dependencies?.value.health(of: .disk), let limit = healing.settings.loop.limits.dependency,
+      disk.failed * 1_000_000 > disk.ended * limit
+    {
+      return true
+    }
     return situation[.cpu] > healing.settings.loop.limits.cpu ?? .max
   }
 

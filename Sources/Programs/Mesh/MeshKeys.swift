@@ -106,6 +106,10 @@ extension MeshSettings {
         "Which keys clients request: a key count or a distribution such as `{zipf: {count: 1000, exponent: 0.99}}`."
       )
       Key("timeout", \.timeout, .positiveDuration, "The timeout for each request attempt.")
+      Key(
+        "reconnect", \.reconnectTime, .duration(.zero ... .seconds(86_400)),
+        "How long the clients of a stopped node lose their requests before they reconnect to another node."
+      ).otherwise("`0s`, and `10s` in a score")
       Key("retry", \.retry, RetrySettings.keys.format, RetrySettings.keys.explanation).otherwise("one attempt")
         .listing(RetrySettings.keys).page("reference/mesh.md#retries")
       Key("work", \.work, .distribution, "The CPU time that a request takes on the node that owns its key.")
@@ -195,6 +199,10 @@ extension DependencySettings {
         }, "The node that resolves the addresses of the upstream nodes.",
         get: { $0.nameService.map { [$0] } }, set: { $0.nameService = $1.first })
       Key("ttl", \.timeToLive, .positiveDuration, "How long resolved addresses are cached.")
+      Key(
+        "address_lifetime", \.addressLifetime, .duration(.milliseconds(1) ... .seconds(86_400)),
+        "How long after their expiry half of the resolved addresses are wrong. A call to a wrong address times out."
+      ).otherwise("never wrong, and `2m` in a score")
       Key("cache", \.cache, .size(0...1_000_000_000_000), "The capacity of each node's cache of fetched data.")
       Key("entry", \.entry, .size(1...1_000_000_000), "The size of each cache entry, which holds one key's data.")
       Key("log", \.logs, .flag, "Whether a key's owner durably logs each request before it responds.")

@@ -53,6 +53,9 @@ public struct MeshSettings: Hashable, Sendable {
   public var queue = 64
   /// The timeout for each request attempt.
   public internal(set) var timeout: Nanoseconds
+  /// How long the clients of a stopped node lose their requests before they use another node; nil if not set, which
+  /// means at once.
+  var reconnectTime: Nanoseconds?
   /// The services that requests depend on; nil if there are none.
   package var dependencies: DependencySettings?
   /// The self-healing settings; nil if healing is disabled.
@@ -150,7 +153,7 @@ extension MeshSettings: ProgramSettings {
   /// The base request rate before `traffic` factors, in thousandths of a request per second; nil if there is no
   /// workload.
   var rate: UInt64? {
-    let peak = traffic.first { $0.kind == .trace }.map { UInt64(max($0.peak * 1e3, 1)) }
+    let peak = traffic.lazy.compactMap(\.trace).first.map { UInt64(max($0.peak * 1e3, 1)) }
     return requests ?? requestsPerNode.map { $0 * UInt64(topology.nodes) } ?? peak
   }
 
@@ -209,6 +212,7 @@ extension MeshSettings: ProgramSettings {
     var mesh = self
     if weighsLatency { mesh.topology = topology(weightedByLatencyIn: scenario.network) }
     mesh.healing?.loop.nodes = topology.nodes
+    mesh.healing?.loop.restartLosesClients = reconnectTime ?? .zero > .zero
     if let command = healing?.command {
       mesh.healing?.loop.policy = Policy(
         ExternalPolicy(command, nodes: scenario.cluster.nodes), phases: command.replaces)
@@ -227,6 +231,8 @@ extension MeshSettings: ProgramSettings {
       }
     }
     workload?.curve = traffic.curve(within: scenario.duration, seed: seed)
+    workload?.reconnectTime = reconnectTime ?? .zero
+    if requests == nil, requestsPerNode == nil { workload?.recordedTimes = traffic.recordedTimes }
     return scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
   }
 
@@ -270,5 +276,27 @@ extension Scenario.Cluster {
 }
 
 extension MeshSettings: PolicySettings {
+  /// The costs that a score assumes if the scenario does not set them, so that no remediation is free.
+  private static let scoredReconnectTime = "10s", scoredAddressLifetime = "2m"
+
   package var policyCommand: PolicyCommand? { healing?.command }
+
+  package var scoreReferences: ScoreReferences? {
+    guard rate != nil else { return nil }
+    let isUseful: KeyValuePairs<Remedy, Bool> = [
+      .throttle: usesResources, .degrade: dependencies != nil, .scaleUp: healing?.spares.isEmpty == false,
+    ]
+    var combinations: [[Remedy]] = [[]]
+    for (remedy, isUseful) in isUseful where isUseful && healing?.loop.remedies.contains(remedy) != false {
+      combinations += combinations.map { $0 + [remedy] }
+    }
+    var references = ScoreReferences(policyKey: "cluster.mesh.healing.policy", included: Policy.included)
+    references.fixed = combinations.dropFirst().map(Policy.always)
+    references.oracle = .oracle
+    if reconnectTime == nil { references.costs.append("cluster.mesh.reconnect=\(Self.scoredReconnectTime)") }
+    if dependencies?.nameService != nil, dependencies?.addressLifetime == nil {
+      references.costs.append("cluster.mesh.dependencies.address_lifetime=\(Self.scoredAddressLifetime)")
+    }
+    return references
+  }
 }

@@ -94,7 +94,26 @@ private struct OracleModel: Sendable {
   /// The maximum utilization at which queues stay short.
   private static let maxLoad = 0.88
 
+  /// The utilization of the healthy nodes above which restarting a runaway process costs less than moving its keys.
+  private static let maxLoadWithoutRestarts = 0.75
+  /// The step with which the traffic ahead is averaged, so that a short burst does not count as overload.
+  private static let trafficStep = Nanoseconds.milliseconds(50)
+
   var spares: [NodeID] { mesh.healing?.spares ?? [] }
+
+  /// Returns whether runaway processes are restarted. Otherwise they hand over their keys and keep their clients.
+  private func restartsRunaways(under faults: [FaultTruth]) -> Bool {
+    guard mesh.reconnectTime ?? .zero > .zero else { return true }
+    let busy = Set(faults.filter { $0.action.fault is Load }.flatMap(\.hosts))
+    return demand > Self.maxLoadWithoutRestarts * Double(mesh.topology.nodes - spares.count - busy.count)
+  }
+
+  /// Returns the mean traffic factor in the two seconds from `start`.
+  private func trafficFactor(from start: Instant) -> Double {
+    guard let traffic else { return 1 }
+    let steps = (Self.lead * 2).count / Self.trafficStep.count
+    return (0..<steps).reduce(0) { $0 + traffic.factor(at: start + Self.trafficStep * $1) } / Double(steps)
+  }
 
   func faults(around now: Instant) -> [FaultTruth] {
     faults.filter { $0.from <= now + Self.lead && now < $0.until }
@@ -123,7 +142,7 @@ private struct OracleModel: Sendable {
     var condition = Condition(node: node)
     for truth in faults where truth.hosts.contains(node) {
       switch truth.action.fault {
-      case let load as Load where load.owner == .host:
+      case let load as Load where load.owner == .host || !restartsRunaways(under: faults):
         condition.speed = max(condition.speed - Double(load.share) / 1e6, 0.01)
       case is Crash, is PowerLoss, is Wipe, is Pause, is Leave: condition.quality = 0
       case is Partition where truth.action.smallerSide != nil: condition.quality = 0
@@ -138,8 +157,8 @@ private struct OracleModel: Sendable {
   /// Chooses the set of in-service nodes that maximizes utility, by removing the least healthy nodes and adding
   /// spare nodes.
   func placement(under faults: [FaultTruth], at now: Instant) -> Placement {
-    let soon = now + Self.lead + (mesh.healing?.spareStart ?? .zero)
-    let demand = demand * (traffic.map { max($0.factor(at: now), $0.factor(at: soon)) } ?? 1)
+    let soon = now + (mesh.healing?.spareStart ?? .zero)
+    let demand = demand * max(trafficFactor(from: now), trafficFactor(from: soon))
     let all = (0..<mesh.topology.nodes).map { condition(of: NodeID(UInt32($0)), under: faults) }
       .sorted { $0.speed * $0.quality > $1.speed * $1.quality }
     let regular = all.filter { !spares.contains($0.node) }
@@ -172,8 +191,8 @@ private struct OracleModel: Sendable {
     let speed = condition(of: node, under: faults).speed
     let wait = situation.value(.backlog) * (mesh.work?.median.seconds ?? 0) / speed
     let isThrottled = observation.active.contains(Command(.throttle, node))
-    let isFull = placement.demand > speed * 0.95 || situation.value(.unserved) > 0.3
-    if wait > mesh.timeout.seconds / 4 || isThrottled && isFull { commands.append(Command(.throttle, node)) }
+    let isFull = placement.demand > speed * 0.95 || isThrottled && situation.value(.unserved) > 0.3
+    if isFull || wait > mesh.timeout.seconds / 2 { commands.append(Command(.throttle, node)) }
     for truth in faults where truth.action.smallerSide == nil {
       guard let (from, to) = truth.action.sides else { continue }
       let ends = (from.contains(node) ? to : []) + (to.contains(node) ? from : [])
@@ -208,7 +227,7 @@ private struct OracleModel: Sendable {
         return situation.value(.memory) + situation.value(.memoryGrowth) * left.seconds >= 1
       }
       return (truth.action.fault as? Load)?.owner == .process && startedAt < truth.from
-        && situation.value(.cpu) > 0.95
+        && situation.value(.cpu) > 0.95 && restartsRunaways(under: faults)
     }
   }
 }

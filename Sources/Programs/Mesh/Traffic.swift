@@ -7,25 +7,17 @@ import FaultlineSystem
 package struct TrafficShape: Hashable, Sendable {
   enum Kind: String, CaseIterable, Sendable { case daily, ramp, burst, random, trace }
 
-  /// A row of a traffic trace. The request rate changes to `rate` at time `second`, which is measured in seconds
-  /// since the first row.
-  struct Row: Hashable, Sendable {
-    let second: Double
-    let rate: Double
-  }
-
   let kind: Kind
   var start = Nanoseconds.zero
   /// The duration of a ramp or burst, or the period of a `daily` or `random` shape.
   var length = Nanoseconds.seconds(1)
+  /// The time from the start of one burst to the next; nil for a single burst.
+  var period: Nanoseconds?
   /// The minimum and maximum request rate multipliers, in thousandths. A ramp or burst uses only `high`.
   var low: UInt64 = 500, high: UInt64 = 1_000
   /// The playback speed of a trace, in thousandths of a trace second per simulated second.
   var speed: UInt64 = 1_000
-  var file: DataFile?
-  var rows: [Row] = []
-  /// The peak rate in the recorded traffic trace, in requests per second.
-  var peak = 0.0
+  var trace: TrafficTrace?
 
   var highestFactor: Double { Double(max(low, high, 1_000)) / 1e3 }
 
@@ -43,13 +35,15 @@ package struct TrafficShape: Hashable, Sendable {
     switch kind {
     case .daily: return every(length / Self.smoothSteps, until: duration)
     case .ramp: return every(length / Self.smoothSteps, from: start, until: start + length)
-    case .burst: return [start, start + length]
+    case .burst:
+      let starts = period.map { every($0, from: start, until: max(duration, start)) } ?? [start]
+      return starts.flatMap { [$0, $0 + length] }
     case .random: return every(length, until: duration)
-    case .trace: return rows.map(time)
+    case .trace: return trace?.rows.map(time) ?? []
     }
   }
 
-  private func time(of row: Row) -> Nanoseconds {
+  private func time(of row: TrafficTrace.Row) -> Nanoseconds {
     Nanoseconds(Int64(min(row.second * 1e12 / Double(speed), Double(Distribution.longest.count))))
   }
 
@@ -67,16 +61,23 @@ package struct TrafficShape: Hashable, Sendable {
       // This polynomial is within 0.01 of (1 − cos(πx)) / 2, and the same on every machine.
       return low + (high - low) * height * height * (3 - 2 * height)
     case .ramp: return 1 + (high - 1) * min(max((time - start).seconds / length.seconds, 0), 1)
-    case .burst: return (start..<start + length).contains(time) ? high : 1
+    case .burst: return time >= start && (time - start).count % (period?.count ?? .max) < length.count ? high : 1
     case .random:
       let word = choices.word(.meshTraffic, Entities(UInt64(number)), UInt64(time.count / length.count))
       return low + (high - low) * PortableMath.unit(word)
-    case .trace: return rows[rows.indices.partitioningIndex { self.time(of: rows[$0]) > time } - 1].rate / peak
+    case .trace:
+      guard let trace else { preconditionFailure("a trace shape must have a trace") }
+      let next = trace.rows.indices.partitioningIndex { self.time(of: trace.rows[$0]) > time }
+      return trace.rows[next - 1].rate / trace.peak
     }
   }
 }
 
 extension [TrafficShape] {
+  /// The arrival times of a trace of inter-arrival times; empty if there is none, or if its speed or another shape
+  /// changes it.
+  var recordedTimes: [Instant] { count == 1 && self[0].speed == 1_000 ? self[0].trace?.arrivals ?? [] : [] }
+
   /// Multiplies the factors of all traffic shapes into one request rate curve. Returns nil if there are no shapes.
   func curve(within duration: Nanoseconds, seed: UInt64) -> RateCurve? {
     guard !isEmpty else { return nil }
@@ -93,7 +94,8 @@ extension [TrafficShape] {
 
 extension TrafficShape {
   private static let factor = Format<UInt64>.thousandths(0, 1_000_000, "a number from 0 to 1000")
-  private static let speed = Format<UInt64>.thousandths(1, 1_000_000_000, "a number from 0.001 to 1000000")
+  private static let maxSpeed: UInt64 = 1_000_000_000
+  private static let speed = Format<UInt64>.thousandths(1, maxSpeed, "a number from 0.001 to 1000000")
 
   private static func keys(_ kind: Kind) -> Section<TrafficShape> {
     Section("A multiplier for the request rate.", TrafficShape(kind: kind)) {
@@ -102,6 +104,11 @@ extension TrafficShape {
         Key("for", \.length, .positiveDuration, "The duration of the ramp or burst.").required
         Key("factor", \.high, factor, "The request rate multiplier during a burst or at the end of a ramp.")
           .required
+      }
+      if kind == .burst {
+        Key(
+          "every", \.period, .duration(.milliseconds(100) ... .seconds(86_400)),
+          "The period at which the burst repeats.")
       }
       if kind == .daily || kind == .random {
         Key(
@@ -115,34 +122,20 @@ extension TrafficShape {
   }
 
   private init(trace field: Field) throws(ScenarioError) {
-    let fields = try FieldReader(field.value, name: field.name, keys: DataFile.keys + ["speed"])
-    let data = try DataText(fields)
-    self.init(kind: .trace, file: data.file)
+    let fields = try FieldReader(field.value, name: field.name, keys: DataFile.keys + ["speed", "for"])
+    let trace = try TrafficTrace(DataText(fields))
+    self.init(kind: .trace, trace: trace)
     if let speed = fields.optional("speed") { self.speed = try Self.speed.read(speed) }
-    var lines = data.rows[...]
-    if lines.first?.cells.allSatisfy({ Double($0) == nil }) == true { lines.removeFirst() }
-    var origin: Double?
-    for line in lines {
-      guard line.cells.count == 2 else {
-        throw data.error(
-          line: line.line, "found \(line.cells.count) columns; expected seconds and requests per second")
-      }
-      let time = try data.number(line.cells[0], in: 0...1e15, line: line.line, "a time in seconds")
-      let rate = try data.number(line.cells[1], in: 0...1e15, line: line.line, "requests per second, 0 or more")
-      let second = time - (origin ?? time)
-      guard rows.last.map({ $0.second < second }) ?? true else {
-        throw data.error(
-          line: line.line, "found the time \(line.cells[0]); expected a time later than the previous line's")
-      }
-      origin = origin ?? time
-      rows.append(Row(second: second, rate: rate))
-      peak = Swift.max(peak, rate)
+    guard let length = fields.optional("for") else { return }
+    guard fields.optional("speed") == nil else {
+      throw length.keyError("'speed' is also set; remove one of the two keys")
     }
-    guard peak > 0 else { throw data.error(line: 1, "found no requests; expected lines with seconds and a rate") }
+    let fitting = try trace.length / length.positiveDuration().seconds * 1e3
+    speed = UInt64(min(max(fitting.rounded(), 1), Double(Self.maxSpeed)))
   }
 
   private var written: String {
-    let pairs = file.map { $0.written + [("speed", Self.speed.write(speed))] } ?? Self.keys(kind).write(self)
+    let pairs = trace.map { $0.file.written + [("speed", Self.speed.write(speed))] } ?? Self.keys(kind).write(self)
     return CanonicalYAML.map([(kind.rawValue, CanonicalYAML.map(pairs))])
   }
 
@@ -161,8 +154,8 @@ extension TrafficShape {
 
   private static var schema: SchemaValue {
     let trace = DataFile.schema(
-      "A traffic trace to replay: a CSV file whose rows contain a time in seconds and a request rate.",
-      [("speed", speed.schema)])
+      "A traffic trace to replay: each line has a time in seconds and a request rate, or one inter-arrival time.",
+      [("speed", speed.schema), ("for", Format<Nanoseconds>.positiveDuration.schema)])
     return ScenarioSchema.map(
       "A traffic shape.", Kind.allCases.map { ($0.rawValue, $0 == .trace ? trace : keys($0).schema) })
   }

@@ -35,7 +35,7 @@ extension RaftKV {
   }
 
   /// The external program that acts as this server's healing policy; nil if there is none.
-  package var externalPolicy: ExternalPolicy? { boxedServer?.value.settings.healing?.value.externalPolicy }
+  package var policyProcesses: PolicyProcesses? { boxedServer?.value.settings.healing?.value.policyProcesses }
 
   /// Hands the host the task of building a snapshot, so that it can run in the background. The last step must have
   /// requested the task with a `work` effect. If the host does not call this method, the server builds an identical

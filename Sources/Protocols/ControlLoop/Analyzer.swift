@@ -62,8 +62,10 @@ public struct Analyzer: Hashable, Sendable {
     guard let limit = settings.limit(of: reading, analysisContext.thresholds) else { return true }
     let isBreach = reading.value > limit
     guard let index = symptoms.firstIndex(where: { $0.series == series }) else {
-      if isBreach { insert(Symptom(series: series, run: 1)) }
-      return !isBreach
+      guard isBreach else { return true }
+      let isSevere = settings.isSevere(reading)
+      insert(Symptom(series: series, isConfirmed: isSevere, run: isSevere ? 0 : 1))
+      return false
     }
     // Samples with a gap between them are not consecutive.
     if reading.gap >= analysisContext.staleAfter { symptoms[index].run = 0 }

@@ -139,6 +139,7 @@ extension ControlLoop {
         escalate(index, at: now, &effects)
         incidents[index].due = nil
         unresolved.append(incidents[index])
+      case .unthrottle: unthrottle(index, at: now, &effects)
       case .contain: contain(index, at: now, &effects)
       case .close:
         end(index, isHealed: true, at: now, &effects)
@@ -176,6 +177,21 @@ extension ControlLoop {
     incidents[index].round = max(shared.value.rounds - 1, 0)
   }
 
+  /// Revokes an incident's throttle, and allows the policy to apply it again.
+  private mutating func unthrottle(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    check(index, success: true, at: now, &effects)
+    incidents[index].inForce.subtract(RemedySet(.throttle))
+    incidents[index].tried.subtract(RemedySet(.throttle))
+    incidents[index].state = .open
+    incidents[index].due = nil
+    revokeIfUnused(.throttle, incidents[index].subject, &effects)
+  }
+
+  private func revokeIfUnused(_ remedy: Remedy, _ subject: NodeID, _ effects: inout Outbox<LoopEffect>) {
+    let isUsed = incidents.contains { $0.subject == subject && $0.inForce.contains(remedy) }
+    if !isUsed { effects.append(.revoke(remedy, subject)) }
+  }
+
   mutating func contain(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     check(index, success: true, at: now, &effects)
     incidents[index].state = .contained(since: now)
@@ -189,8 +205,7 @@ extension ControlLoop {
     if isHealed { check(index, success: true, at: now, &effects) }
     let incident = incidents.remove(at: index)
     for remedy in shared.value.system.remedies where incident.inForce.contains(remedy) {
-      let isShared = incidents.contains { $0.subject == incident.subject && $0.inForce.contains(remedy) }
-      if !isShared { effects.append(.revoke(remedy, incident.subject)) }
+      revokeIfUnused(remedy, incident.subject, &effects)
     }
     if isHealed {
       observe(incident.id, incident.symptoms, isOver: true, &effects)
@@ -222,6 +237,9 @@ extension ControlLoop {
       if isSymptom { evidence.hasSymptom = true }
       if isSymptom, isCurrent || series.metric.isCondition { evidence.isBreaching = true }
       if isSymptom || !isCurrent { evidence.isClear = false }
+    }
+    if let cpu = monitor.reading(of: Series(.cpu, id)), let limit = shared.value.limit(of: cpu, thresholds) {
+      evidence.hasIdleCPU = cpu.at > since && cpu.value < shared.value.end(of: limit)
     }
     if let service = monitor.reading(of: Series(.service, id)), analysisContext.isFresh(service) {
       let isPending = service.at < since
@@ -312,63 +330,4 @@ extension ControlLoop {
   /// Returns the index of the incident, or nil if it is not in the `open` state. Planner decisions apply only to
   /// open incidents.
   func openIncident(_ id: Incident.ID) -> Int? { incidents.firstIndex { $0.id == id && $0.state == .open } }
-
-  // MARK: Mode and timer
-
-  mutating func updateMode(_ effects: inout Outbox<LoopEffect>) {
-    let next = currentMode
-    guard next != mode else { return }
-    mode = next
-    effects.append(.report(.changedMode(mode)))
-  }
-
-  private var currentMode: Mode {
-    if incidents.isEmpty { return .healthy }
-    if incidents.allSatisfy({ $0.isRecovering }) { return .recovering }
-    return incidents.contains { $0.isCritical } ? .critical : .degraded
-  }
-
-  /// Reschedules the loop's timer if the earliest deadline changed.
-  mutating func setTimer(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
-    var next = executor.nextWake
-    for moment in [planAt, analyzer.recovery.nextCheck] { next = earlier(next, moment) }
-    for incident in incidents { next = earlier(next, incident.due) }
-    guard next != nextWake else { return }
-    nextWake = next
-    // If nothing is due, a running timer is not canceled. It fires without effect.
-    if let next { effects.append(.setTimer(after: max(next - now, .zero))) }
-  }
-
-  private func earlier(_ left: Instant?, _ right: Instant?) -> Instant? {
-    guard let left else { return right }
-    return right.map { min(left, $0) } ?? left
-  }
-}
-
-extension Incident {
-  var isRecovering: Bool {
-    if case .verifying = state { return true }
-    return cause == .recovered
-  }
-
-  /// Whether an action for this incident is pending, or an earlier action may still take effect. This is true only
-  /// for a limited time, so two incidents that wait for each other cannot deadlock.
-  func isBeingHandled(at now: Instant) -> Bool {
-    switch state {
-    case .open: nextQuestion == nil || !isReported
-    case .acting: true
-    case .verifying: due.map { $0 > now } ?? false
-    case .contained, .exhausted: false
-    }
-  }
-
-  var isContained: Bool {
-    if case .contained = state { return true }
-    return false
-  }
-
-  var isCritical: Bool {
-    guard !isContained else { return false }
-    return severity >= 500_000 || cause == .nodeDown || cause == .nodeDegraded || cause == .memoryPressure
-  }
 }

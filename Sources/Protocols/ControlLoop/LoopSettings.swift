@@ -55,6 +55,9 @@ public struct LoopSettings: Hashable, Sendable {
   public let endShare: Int64 = 900_000
   /// The number of consecutive samples required to confirm or clear a symptom.
   public let confirmations = 2
+  /// The CPU utilization and the share of failed dependency calls, in ppm, from which one sample confirms a symptom.
+  let severeCPU: Int64 = 950_000
+  let severeFailures: Int64 = 300_000
   /// How far the adaptive latency limit must be above the mean latency, as a multiple of the mean deviation. The
   /// adaptive limit applies only if no absolute limit is set.
   public let latencyDeviations = 6
@@ -82,6 +85,10 @@ public struct LoopSettings: Hashable, Sendable {
   public package(set) var policy = Policy.rules
   /// The virtual time that the policy takes for each decision.
   public package(set) var thinkingTime = Nanoseconds.zero
+  /// Whether the clients of a node lose their requests while it restarts.
+  public package(set) var restartLosesClients = false
+  /// How long a faulty node stays out of service before such a restart.
+  let restartDelay = Nanoseconds.seconds(60)
   /// The number of nodes in the group.
   public package(set) var nodes = Int.max
   public package(set) var arrangement = Arrangement.node
@@ -121,6 +128,25 @@ public struct LoopSettings: Hashable, Sendable {
   public let breakerSuccesses = 2
 
   public static let standard = LoopSettings()
+
+  /// Whether the loop skips the waits that only protect against needless remediations. The `rules` policy needs
+  /// them, because it does not check whether a remediation is justified.
+  var reactsEarly: Bool { policy != .rules && !system.checksRemedies }
+
+  /// Returns whether a node with this fault hands over its keys first, and restarts only if the fault lasts.
+  func defersRestart(against cause: Cause) -> Bool {
+    restartLosesClients && (cause == .runaway || cause == .memoryPressure) && remedies.contains(.failover)
+      && reactsEarly
+  }
+
+  /// Returns whether a single abnormal reading is enough to confirm a symptom.
+  func isSevere(_ reading: Reading) -> Bool {
+    switch reading.series.metric {
+    case .cpu: reading.value >= severeCPU && reactsEarly
+    case .upstream, .nameService: reading.value >= severeFailures && reactsEarly
+    default: false
+    }
+  }
 
   /// Returns the time between loop cycles in the given mode.
   public func interval(_ mode: Mode) -> Nanoseconds {

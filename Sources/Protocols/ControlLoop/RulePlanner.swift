@@ -120,6 +120,8 @@ public struct RulePlanner: Planning, Hashable {
       counted.append(Cooldown(remedy: remedy, subject: subject, end: now + limit.window))
     }
     guard outcome != .refused, settings.cooldown > .zero else { return }
+    // A fault that returns would do more harm during the cooldown than repeating a revocable remediation does.
+    if remedy.isRevocable, outcome == .done, settings.reactsEarly { return }
     cooldowns.removeAll { $0.end <= now || ($0.remedy == remedy && $0.subject == subject) }
     cooldowns.append(Cooldown(remedy: remedy, subject: subject, end: now + settings.cooldown))
   }

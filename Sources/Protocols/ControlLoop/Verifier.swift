@@ -17,6 +17,8 @@ struct IncidentEvidence {
   var isBreaching = false
   /// Whether samples taken after the last action show that all of the incident's symptoms cleared.
   var isClear = true
+  /// Whether a sample taken after the last action shows that the CPU is no longer saturated.
+  var hasIdleCPU = false
   var service = Service.unmeasured
   /// Whether the node's poor service level may be explained by a different incident that is still being handled.
   var hasOtherCause = false
@@ -31,6 +33,8 @@ enum IncidentVerdict {
   case act
   /// The last remediation action was ineffective, so the incident must be escalated.
   case escalate
+  /// The node keeps up with its requests again, so throttling would only reject bursts. The incident stays open.
+  case unthrottle
   /// The fault persists but is mitigated.
   case contain
   /// The fault is gone, so the incident can be closed.
@@ -45,16 +49,25 @@ extension Incident {
     _ evidence: IncidentEvidence, _ context: LoopContext, _ settings: LoopSettings, at now: Instant
   ) -> IncidentVerdict {
     if let finalVerdict = finalVerdict(evidence, context) { return finalVerdict }
+    let shedsLoad = inForce.contains(.throttle) && cause != .memoryPressure && settings.reactsEarly
+    if shedsLoad, evidence.hasIdleCPU, state == .open || isRecovering { return .unthrottle }
+    // Once the overload is over, the throttle itself is what keeps rejecting requests.
+    if shedsLoad, evidence.isClear { return .close }
     let needsRemedy = isDiagnosed || (evidence.isClear && evidence.isServiceBad)
     switch state {
     case .acting: return .wait
     case .open: return needsRemedy ? .act : .wait
     case .exhausted(let since): return now - since >= settings.retryExhausted && needsRemedy ? .act : .wait
+    case .contained(let since) where !tried.contains(.restart) && settings.defersRestart(against: cause):
+      // The restart was put off, but it is the only way to get this node back.
+      let isDue = now - since >= settings.restartDelay
+      return !context.isOutOfService || isDue && evidence.isBreaching ? .escalate : .wait
     case .contained:
       let staysContained = remedy?.isWorkaround == true ? !evidence.isServiceBad : context.isOutOfService
       return staysContained ? .wait : .escalate
     case .verifying(let since):
-      let isOver = now - since >= settings.remedyTimeout
+      // Throttling takes effect at once, so the next sample shows whether it is enough.
+      let isOver = now - since >= settings.remedyTimeout || remedy == .throttle && shedsLoad
       if isMitigated(evidence, context, isOver: isOver) { return .contain }
       return isOver && hasFailed(evidence) ? .escalate : .wait
     }

@@ -52,12 +52,12 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     loop.system[.silence]?.limit.map { Nanoseconds(Int64($0 * 1e9)) * 2 } ?? Self.countingWindow
   }
 
-  /// The process that `prepared` has made the policy; nil for an included or Swift policy.
-  package var externalPolicy: ExternalPolicy? { loop.policy.base as? ExternalPolicy }
+  /// The processes of the policy that `prepared` has installed; nil for an included or Swift policy.
+  package var policyProcesses: PolicyProcesses? { loop.policy.processes }
 
   package func applies(_ safeguard: Safeguard) -> Bool { !disabledSafeguards.contains(safeguard) }
 
-  /// Returns the settings for one run. All loops of the run share one process of an external policy.
+  /// Returns the settings for one run.
   ///
   /// - Parameter nodes: the node names, by node index.
   package func prepared(size: Int, nodes: [String], zones: [(name: String, nodes: [NodeID])]) -> Self {

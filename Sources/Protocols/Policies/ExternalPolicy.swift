@@ -1,69 +1,37 @@
 import FaultlineControlLoop
 import FaultlineLanguage
 import FaultlineNode
-import FaultlineSystem
-import Foundation
 
-/// A policy that runs in a child process and serves all nodes of one run. docs/how-to/policies.md describes the
-/// JSON Lines protocol.
+/// A policy that runs in child processes. docs/reference/policy-protocol.md describes the JSON Lines protocol.
 ///
-/// Used only from the thread of its run. Virtual time is paused while the process computes, so the process needs no
-/// tracing.
-package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
-  /// A line that the policy wrote, or the reason why it wrote none.
-  package typealias Response = Result<String, PolicyError>
-
-  private static let pollSeconds = 0.002
-
-  package let name: String
-  /// Called with each response, so that a live node can record it.
-  package var onResponse: (Response) -> Void = { _ in }
-  /// If set, the next calls take these responses, and the process is never started.
-  package var recordedResponses: ArraySlice<Response>?
-  /// The number of failed client requests so far, which is sent to the policy as feedback; nil if feedback is
-  /// disabled.
-  package var failedRequests: Int?
-  private let command: PolicyCommand
+/// Each loop has its own copy of this value, and so gets its own process on the first call. Used only from the thread
+/// of its run. Virtual time is paused while a process computes, so the process needs no tracing.
+package struct ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
+  /// The processes of all loops in the run.
+  package let processes: PolicyProcesses
   private let nodes: [String]
-  /// The policy process, started on the first call.
-  private var process: ChildProcess?
-  /// A watchdog that kills the policy process if Faultline dies. It is needed because a busy policy would not
-  /// notice that its standard input was closed.
-  private var reaper: ChildProcess?
+  private var process: PolicyProcess?
   private var lastResponse = ""
   /// The last parsed response. Cached because most responses equal the previous one, and parsing takes 10 % of a
   /// training step.
   private var parsed: (text: String, value: Value)?
 
-  /// Creates the policy without starting its process.
+  package var name: String { processes.name }
+
+  /// Creates the policy without starting a process.
   ///
   /// - Parameter nodes: the node names, by node index.
   package init(_ command: PolicyCommand, nodes: [String]) {
-    let words = command.words.map { $0.split(separator: "/").last ?? "" }
-    name = quoted(words.joined(separator: " "))
-    failedRequests = command.hasFeedback ? 0 : nil
-    self.command = command
+    processes = PolicyProcesses(command)
     self.nodes = nodes
-  }
-
-  deinit {
-    // Closes standard input first, so that a learning policy can save its state.
-    process?.closeInput()
-    let deadline = ContinuousClock.now + .nanoseconds(command.timeout.count)
-    _ = process?.rest { Interruption.isRequested || ContinuousClock.now > deadline }
-    // The program may have exited and left child processes behind.
-    process?.signal(SIGKILL)
-    reaper?.end()
-    process?.end()
   }
 
   // MARK: Calls
 
-  package func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice {
+  package mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice {
     var line = header("plan", question.asker, &context)
     line += #","cause":"\#(question.cause.word)","subject":"\#(nodes[question.subject.index])""#
     line += #","remedies":\#(list(question.remedies.map(\.word)))"#
-    line += #","justified":\#(list(question.justifiedRemedies.map(\.word)))"#
     if let cluster = question.cluster {
       let reasons = question.remedies.compactMap { remedy in
         question.unsafeRemedies[remedy].map { #""\#(remedy.word)":"\#($0)""# }
@@ -85,7 +53,9 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     return .wait(Nanoseconds(Int64(seconds * 1e9)))
   }
 
-  package func analyze(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Diagnosis] {
+  package mutating func analyze(_ observation: NodeObservation, _ context: inout PolicyContext) throws
+    -> [Diagnosis]
+  {
     let expected = #"{"diagnoses": [{"cause": CAUSE, "subject": NODE}, …]}"#
     let response = try exchange(line("analysis", observation, &context))
     return try entries("diagnoses", of: response, keys: ["cause"], expected).map { entry in
@@ -94,7 +64,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     }
   }
 
-  package func control(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Command] {
+  package mutating func control(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Command]
+  {
     let expected = #"{"actions": [{"remedy" or "revoke": REMEDY, "subject": NODE}, …]}"#
     let response = try exchange(line("loop", observation, &context))
     return try entries("actions", of: response, keys: ["remedy", "revoke"], expected).map { entry in
@@ -110,7 +81,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     let time = Double(context.time.nanoseconds) / 1e9
     return
       #"{"type":"\#(type)","time":\#(time),"node":"\#(nodes[node.index])","random":\#(context.choose(below: 1 << 32))"#
-      + (failedRequests.map { #","failed_requests":\#($0)"# } ?? "")
+      + (processes.failedRequests.map { #","failed_requests":\#($0)"# } ?? "")
   }
 
   private func list(_ words: [String]) -> String { "[" + words.map { "\"\($0)\"" }.joined(separator: ",") + "]" }
@@ -203,12 +174,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     return NodeID(UInt32(number))
   }
 
-  // MARK: The process
-
-  private func exchange(_ line: String) throws -> Value {
-    let result = Response { () throws(PolicyError) in try respond(to: line) }
-    onResponse(result)
-    lastResponse = try result.get()
+  private mutating func exchange(_ line: String) throws -> Value {
+    lastResponse = try processes.respond(to: line, in: &process).get()
     guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8))
     else {
       throw invalidResponse("JSON on one line; write log messages to standard error")
@@ -216,79 +183,9 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     parsed = (lastResponse, response)
     return response
   }
+}
 
-  private func respond(to line: String) throws(PolicyError) -> String {
-    if let recorded = recordedResponses?.popFirst() { return try recorded.get() }
-    guard recordedResponses == nil else { throw PolicyError("has no recorded response") }
-    let process = try start()
-    process.send(Array(line.utf8) + [UInt8(ascii: "\n")])
-    switch process.line(within: command.timeout.seconds, isInterrupted: { Interruption.isRequested }) {
-    case .text(let text): lastResponse = text
-    case .end: throw PolicyError(ending(of: process))
-    case .timedOut:
-      process.end()
-      throw PolicyError(
-        "did not respond within \(Units.text(command.timeout)) of real time; it must write and flush one line per request"
-      )
-    }
-    // A line that is not JSON gets a more helpful error from the caller.
-    if process.hasUnreadLines, (try? Value(json: Array(lastResponse.utf8))) != nil {
-      throw invalidResponse("only one line per request")
-    }
-    return lastResponse
-  }
-
-  /// Starts the process unless it has been started.
-  @discardableResult
-  package func start() throws(PolicyError) -> ChildProcess {
-    if let process { return process }
-    // Writing to a child that has exited must not terminate this process.
-    signal(SIGPIPE, SIG_IGN)
-    do {
-      let environment = ["PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"]
-      let started = try ChildProcess(command.words, errors: .copied, environment: environment)
-      process = started
-      reaper = try ChildProcess(["/bin/sh", "-c", "read line; kill -KILL -\(started.identifier)"], errors: .kept)
-      return started
-    } catch {
-      throw PolicyError("could not be started: \(error)")
-    }
-  }
-
-  /// Checks that a policy that was never called could have been, so that a broken program does not pass a quiet run.
-  ///
-  /// The check sends only the beginning of a line, because a correct policy may reject an invented request or the end
-  /// of its input.
-  ///
-  /// - Returns: the reason why the program does not read requests; nil if it does, or if the run has called it.
-  package func checkIfUnused() -> String? {
-    guard process == nil, recordedResponses == nil else { return nil }
-    do {
-      let process = try start()
-      defer { process.end() }
-      process.send([UInt8(ascii: " ")])
-      let deadline = ContinuousClock.now + .nanoseconds(command.timeout.count)
-      while !Interruption.isRequested {
-        // Only a program that has not read the input counts as ended, however fast it exits after reading.
-        let hasEnded = process.pollExitStatus() != nil
-        guard process.hasUnreadInput else { return nil }
-        if hasEnded { throw PolicyError(ending(of: process)) }
-        if ContinuousClock.now > deadline {
-          throw PolicyError("did not read its input within \(Units.text(command.timeout)) of real time")
-        }
-        _ = process.readLines()
-        Thread.sleep(forTimeInterval: Self.pollSeconds)
-      }
-      throw PolicyError("was interrupted before it read its input")
-    } catch {
-      return "The policy \(name) was never called, and \(error)"
-    }
-  }
-
-  private func ending(of process: ChildProcess) -> String {
-    let ending = process.wait(within: Interruption.isRequested ? 0 : 1)
-    let how = ending.status.map { "exited with status \($0)" } ?? "was killed by signal \(ending.signal)"
-    let lastLine = process.errorOutput.split(whereSeparator: \.isNewline).last
-    return "\(how) without responding" + (lastLine.map { "; it wrote \(quoted(String($0), limit: 200))" } ?? "")
-  }
+extension Policy {
+  /// The processes of an external policy; nil for an included or Swift policy.
+  package var processes: PolicyProcesses? { (base as? ExternalPolicy)?.processes }
 }

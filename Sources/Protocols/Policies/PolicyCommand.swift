@@ -9,7 +9,10 @@ package struct PolicyCommand: Hashable, Sendable {
   /// The wall-clock timeout for each response from the policy program.
   package var timeout = Nanoseconds.seconds(10)
   /// Whether each request includes the total count of failed client requests, which no single node knows.
+  /// One process then serves all loops.
   package var hasFeedback = false
+  /// Whether some processes are replayed alone after the run, to check that they used only their own requests.
+  package var isVerified = false
 
   package static let keys = Section(
     "An external program that acts as the healing policy. It writes one line per JSON request.", PolicyCommand()
@@ -23,15 +26,44 @@ package struct PolicyCommand: Hashable, Sendable {
       "The wall-clock timeout for each response from the policy program.")
     Key(
       "feedback", \.hasFeedback, .flag,
-      "Whether the policy receives the total count of failed client requests. Intended for training only, "
-        + "because no single node knows this count."
+      "Whether one process serves all loops and receives the total count of failed client requests. Intended "
+        + "for training only, because no single node knows this count."
     )
+    Key(
+      "verify", \.isVerified, .flag,
+      "Whether to replay some processes after the run, and fail if their responses depend on more than their requests."
+    ).written { $0.isVerified }
   }
 }
 
 /// The settings of a program that can have an external policy.
 package protocol PolicySettings {
   var policyCommand: PolicyCommand? { get }
+  /// What `score` compares policies with; nil if the scenario cannot be scored.
+  var scoreReferences: ScoreReferences? { get }
+}
+
+extension PolicySettings {
+  package var scoreReferences: ScoreReferences? { nil }
+}
+
+/// The reference policies that define the scores 0 and 100 in one scenario.
+package struct ScoreReferences: Sendable {
+  /// The scenario key that selects the policy.
+  package let policyKey: String
+  /// The included policies that work in this scenario.
+  package let included: [Policy]
+  /// The fixed configurations other than `none`. The best of all scores 0.
+  package var fixed: [Policy] = []
+  /// The policy that scores 100; nil if perfect service does.
+  package var oracle: Policy?
+  /// The `--set` arguments that add the costs that the scenario has left out.
+  package var costs: [String] = []
+
+  package init(policyKey: String, included: [Policy]) {
+    self.policyKey = policyKey
+    self.included = included
+  }
 }
 
 extension Format<[Policy.Phase]> {

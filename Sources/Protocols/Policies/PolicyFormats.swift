@@ -4,19 +4,28 @@ import FaultlineLanguage
 extension Key {
   /// Returns the `policy` key. Its value is the name of a policy, or a map that describes an external program.
   ///
-  /// - Parameter names: the included policies, as the documentation lists them.
+  /// - Parameters:
+  ///   - permanent: the remediations that `{always: […]}` may list; empty if the program has no such policy.
+  ///   - names: the included policies, as the documentation lists them.
   package static func policy(
-    among policies: [Policy], documented names: String, _ policy: any WritableKeyPath<Settings, Policy> & Sendable,
+    among policies: [Policy], permanent: [Remedy] = [], documented names: String,
+    _ policy: any WritableKeyPath<Settings, Policy> & Sendable,
     _ command: any WritableKeyPath<Settings, PolicyCommand?> & Sendable
   ) -> Key {
+    let named: SchemaValue = ["enum": .words(policies.map(\.name))]
+    let external = PolicyCommand.keys.schema
+    let list: SchemaValue = ["type": "array", "items": ["enum": .words(permanent.map(\.word))]]
+    let always = ScenarioSchema.map(
+      "A fixed configuration: remediations that are always in effect.", [("always", list)])
     let format = Format<(policy: Policy, command: PolicyCommand?)>(
       read: { field throws(ScenarioError) in
+        if !permanent.isEmpty, field.inner("always") != nil { return (try .always(field, among: permanent), nil) }
         if field.entries != nil { return (.guarded, try PolicyCommand.keys.read(field)) }
         let name = try field.word(of: policies.map(\.name))
         return (policies.first { $0.name == name } ?? .guarded, nil)
       },
-      write: { $0.command.map(PolicyCommand.keys.format.write) ?? CanonicalYAML.word($0.policy.name) },
-      schema: ["anyOf": [["enum": .words(policies.map(\.name))], PolicyCommand.keys.schema]])
+      write: { $0.command.map(PolicyCommand.keys.format.write) ?? $0.policy.yaml },
+      schema: ["anyOf": permanent.isEmpty ? [named, external] : [named, external, always]])
     return Key(
       "policy", format, "The remediation policy: \(names), or an external program.",
       get: { ($0[keyPath: policy], $0[keyPath: command]) },
@@ -25,6 +34,20 @@ extension Key {
         settings[keyPath: command] = value.command
       }
     ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
+  }
+}
+
+extension Policy {
+  /// The value of the `policy` key that selects this policy. The name of a fixed configuration is already a YAML map.
+  package var yaml: String { name.hasPrefix("{always: ") ? name : CanonicalYAML.word(name) }
+
+  fileprivate static func always(_ field: Field, among remedies: [Remedy]) throws(ScenarioError) -> Policy {
+    let list = try FieldReader(field.value, name: field.name, keys: ["always"]).required("always")
+    var words: [String] = []
+    for element in try list.list("a list of remediation actions, such as [throttle]") {
+      words.append(try element.word(of: remedies.map(\.word)))
+    }
+    return always(remedies.filter { words.contains($0.word) })
   }
 }
 

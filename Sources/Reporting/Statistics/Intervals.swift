@@ -18,6 +18,27 @@ package enum Intervals {
     return Estimate(value: mean, low: mean - half, high: mean + half)
   }
 
+  /// Estimates the mean of equally weighted strata (Cochran, "Sampling Techniques", 1977, sections 5.3 and 5.4).
+  ///
+  /// - Parameter strata: one sample for each stratum; none may be empty. If one has a single value, the strata are
+  ///   treated as one sample of their means, which gives a wider interval.
+  package static func mean(strata: [[Double]]) -> Estimate {
+    let means = strata.map { $0.reduce(0, +) / Double($0.count) }
+    guard strata.allSatisfy({ $0.count > 1 }) else { return mean(means) }
+    let value = means.reduce(0, +) / Double(strata.count)
+    let parts = zip(strata, means).map { sample, mean in
+      let freedom = Double(sample.count - 1)
+      let squares = sample.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
+      return (variance: squares / freedom / Double(sample.count), freedom: freedom)
+    }
+    let variance = parts.reduce(0) { $0 + $1.variance }
+    guard variance > 0 else { return Estimate(value: value, low: value, high: value) }
+    let freedom = 1 / parts.reduce(0) { $0 + pow($1.variance / variance, 2) / $1.freedom }
+    let half =
+      StudentT.quantile(confidence: confidence, freedom: freedom) * variance.squareRoot() / Double(strata.count)
+    return Estimate(value: value, low: value - half, high: value + half)
+  }
+
   /// Estimates a percentile with a distribution-free interval from order statistics. A bound is nil if the sample
   /// is too small.
   ///

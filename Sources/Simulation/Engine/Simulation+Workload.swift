@@ -28,10 +28,18 @@ extension Simulation {
   @inlinable
   mutating func scheduleArrival(_ number: UInt64, after time: Instant, _ workload: Boxed<Arrivals<P.Requests>>) {
     guard case .rate(let rate) = workload.value.pacing else { return }
+    guard workload.value.recordedTimes.isEmpty else { return scheduleRecordedArrival(number, workload) }
     let mean = Nanoseconds(Int64(clamping: 1_000_000_000_000 / rate))
     let interval = choices.choose(
       .arrivalInterval, Entities(number), 0, from: .exponential(minimum: .zero, mean: mean))
     let at = workload.value.curve?.arrival(after: time, interval) ?? time + interval
+    if at < workload.value.stop { queue.push(.arrival(number), at: at) }
+  }
+
+  @usableFromInline mutating func scheduleRecordedArrival(_ number: UInt64, _ workload: Boxed<Arrivals<P.Requests>>)
+  {
+    guard number < workload.value.recordedTimes.count else { return }
+    let at = workload.value.recordedTimes[Int(number)]
     if at < workload.value.stop { queue.push(.arrival(number), at: at) }
   }
 
@@ -45,11 +53,34 @@ extension Simulation {
     guard workload.value.makes(number) else { return }
     let targets = workload.value.targets
     let live = targets.count - down.count(where: targets.contains)
+    let mustReconnect = live < targets.count && workload.value.reconnectTime > .zero
+    if mustReconnect, sendToUsualTarget(number, workload) { return }
     guard live > 0 else { return }
-    var target = targets.lowerBound + Int(choices.choose(.arrivalTarget, Entities(number), 0, below: UInt64(live)))
+    let rank = choices.choose(.arrivalTarget, Entities(number), mustReconnect ? 1 : 0, below: UInt64(live))
+    var target = targets.lowerBound + Int(rank)
     // Map the index among live targets to a process index by skipping the targets that are down.
     for index in down where index >= targets.lowerBound && index <= target { target += 1 }
     invoke(number, at: target, workload)
+  }
+
+  /// Sends a request to the target that would get it if all targets were up. The request is lost if that target has
+  /// just stopped.
+  ///
+  /// - Returns: false if the client has reconnected to another target by now.
+  @usableFromInline mutating func sendToUsualTarget(_ number: UInt64, _ workload: Boxed<Arrivals<P.Requests>>)
+    -> Bool
+  {
+    let targets = workload.value.targets
+    let rank = choices.choose(.arrivalTarget, Entities(number), 0, below: UInt64(targets.count))
+    let target = targets.lowerBound + Int(rank)
+    if isUp(target) {
+      invoke(number, at: target, workload)
+      return true
+    }
+    guard let stop = stoppedAt[target], now - stop < workload.value.reconnectTime else { return false }
+    operations.invoke(number, by: target, at: now)
+    operations.lose(of: target, "node is down", at: now)
+    return true
   }
 
   /// Issues a closed-loop client's next request. The unique request number is derived from the iteration and the

@@ -47,6 +47,8 @@ import FaultlineTelemetry
   @usableFromInline var recorder: TraceRecorder
   /// The sorted indices of the processes that are down, cached so that each request need not scan all processes.
   @usableFromInline var down: ContiguousArray<Int>
+  /// When each process last stopped. Never iterated.
+  var stoppedAt: [Int: Instant] = [:]
   /// The number of processes currently slowed by a fault.
   @usableFromInline var slowProcesses = 0
   @usableFromInline var nextSample: Instant
@@ -134,6 +136,7 @@ import FaultlineTelemetry
     let position = down.indices.partitioningIndex { down[$0] >= index }
     if !isUp(index) { down.remove(at: position) }
     if state == .down { down.insert(index, at: position) }
+    if state == .down, isUp(index) { stoppedAt[index] = now }
     processes[index].state = state
   }
 }

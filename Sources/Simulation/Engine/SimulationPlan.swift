@@ -175,6 +175,10 @@ package struct ProgramInterface: Sendable {
   package var finalReads: [Instant] = []
   /// A time-varying multiplier for `rate` pacing; nil for a constant rate.
   @usableFromInline package var curve: RateCurve?
+  /// The exact arrival times, in ascending order. If not empty, they replace the Poisson process of `rate` pacing.
+  @usableFromInline package var recordedTimes: [Instant] = []
+  /// How long the clients of a stopped target lose their requests before they reconnect to a live one.
+  @usableFromInline package var reconnectTime = Nanoseconds.zero
 
   @inlinable
   package func makes(_ number: UInt64) -> Bool {

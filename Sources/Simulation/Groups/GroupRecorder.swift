@@ -141,10 +141,10 @@ package struct GroupRecorder: Sendable {
   }
 }
 
-extension ExternalPolicy {
-  /// Returns the failure of `checkIfUnused` as a violation at the end of the run.
-  package func violationIfUnused(at end: Instant) -> Violation? {
-    checkIfUnused().map {
+extension PolicyProcesses {
+  /// Returns the failure of `checkAtEnd` as a violation at the end of the run.
+  package func violation(at end: Instant) -> Violation? {
+    checkAtEnd().map {
       Violation(invariant: HealingInvariant.policyAnswers, at: end, process: 0, detail: $0 + ".")
     }
   }

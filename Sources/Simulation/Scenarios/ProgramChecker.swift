@@ -28,10 +28,10 @@ package protocol ProgramChecker: Checker {
     throws(Interrupted) -> HealingReport?
   /// Checks the invariants that can only be evaluated at the end of the run.
   mutating func finish(at end: Instant)
-  /// Checks that an external policy can start, if the finished run has never called it.
+  /// Checks an external policy after the run, for example that it can start if it was never called.
   ///
   /// - Parameter programs: the nodes at the end of the run.
-  func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation?
+  func checkPolicy(_ programs: [Watched], at end: Instant) -> Violation?
   /// The report on real processes; nil if the nodes are simulated.
   var processes: ProcessReport? { get }
   /// The history of the consensus group so far; nil if its members are unknown or were not recorded.
@@ -52,7 +52,7 @@ package protocol ProgramChecker: Checker {
 
 extension ProgramChecker {
   package mutating func finish(at end: Instant) {}
-  package func checkUnusedPolicy(_ programs: [Watched], at end: Instant) -> Violation? { nil }
+  package func checkPolicy(_ programs: [Watched], at end: Instant) -> Violation? { nil }
   package var processes: ProcessReport? { nil }
   package var group: GroupRecord? { nil }
   package var spreads: [Spread] { [] }

@@ -53,6 +53,14 @@ struct StatisticsTests {
     #expect(Intervals.mean([4, 4, 4]) == Estimate(value: 4, low: 4, high: 4))
   }
 
+  @Test("Differences between strata do not widen the interval of a stratified mean")
+  func strata() {
+    // Each stratum's mean has the variance 1/3, and together they have 4 degrees of freedom, for which t is 2.776.
+    let estimate = Intervals.mean(strata: [[1, 2, 3], [101, 102, 103]])
+    #expect(estimate.value == 52 && abs((estimate.high ?? 0) - 52 - 2.776 * (2.0 / 3).squareRoot() / 2) < 0.001)
+    #expect(Intervals.mean(strata: [[1], [3]]) == Intervals.mean([1, 3]))
+  }
+
   @Test(
     "A median's confidence interval matches published tables, and is open for few values",
     arguments: [(5, nil, nil), (6, 1, 6), (10, 2, 9), (20, 6, 15), (25, 8, 18), (100, 40, 61)]

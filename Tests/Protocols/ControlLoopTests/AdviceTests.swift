@@ -12,7 +12,7 @@ struct AdviceTests {
 
   private func unhealthy(_ change: (inout LoopSettings) -> Void) -> DefaultHarness {
     var harness = DefaultHarness(settings(change))
-    harness.levels = [cpu: 990_000]
+    harness.levels = [cpu: 940_000]
     return harness
   }
 
@@ -76,7 +76,7 @@ struct AdviceTests {
     harness.situation = situation(requests: requests, foreignLoad: foreignLoad)
     harness.situation[.backlog] = 250
     harness.run(for: s(3))
-    #expect(harness.actions == [best] && harness.tries.first?.at == t(1) + ms(best == .failover ? 60 : 0))
+    #expect(harness.actions.first == best && harness.tries.first?.at == t(1) + ms(best == .failover ? 60 : 0))
   }
 
   @Test(
@@ -125,6 +125,32 @@ struct AdviceTests {
     #expect(harness.actions.first == expected)
   }
 
+  @Test(
+    "A saturated CPU needs no second sample, except under the rules policy", arguments: [Policy.guarded, .rules])
+  func severeSymptom(policy: Policy) {
+    var harness = unhealthy { $0.policy = policy }
+    harness.levels = [cpu: 990_000]
+    harness.run(for: s(3))
+    #expect(harness.tries.first?.at == (policy == .rules ? t(1) : t(0)))
+  }
+
+  @Test("A throttle ends when the CPU has idle time again, and returns without a cooldown")
+  func throttleFollowsLoad() {
+    var harness = unhealthy { ($0.policy, $0.remedies) = (.guarded, [.throttle]) }
+    harness.situation = situation(requests: 94, foreignLoad: 50_000)
+    harness.levels[ownCPU] = 900_000
+    harness.run(for: ms(1_500))
+    #expect(harness.loop.incidents.map(\.inForce) == [[.throttle]])
+    harness.situation[.latency] = 0
+    harness.levels = [cpu: 700_000, ownCPU: 700_000]
+    harness.run(for: s(1))
+    #expect(harness.loop.incidents.map(\.inForce) == [[]])
+    harness.situation[.latency] = 1_500_000
+    harness.levels = [cpu: 990_000, ownCPU: 990_000]
+    harness.run(for: s(3))
+    #expect(harness.loop.incidents.map(\.inForce) == [[.throttle]])
+  }
+
   @Test("A custom Swift planner chooses the remediation after the decision latency")
   func ownPlanner() {
     struct LastRemedy: RemedyPlanner {
@@ -136,7 +162,7 @@ struct AdviceTests {
       $0.thinkingTime = ms(700)
     }
     harness.run(for: s(3))
-    #expect(harness.actions == [.throttle] && harness.tries.first?.at == t(1) + ms(700))
+    #expect(harness.actions.first == .throttle && harness.tries.first?.at == t(1) + ms(700))
   }
 
   @Test("If the advisor does not respond, the loop takes no action and retries the request")

@@ -7,8 +7,12 @@ WAIT = {"wait": 0.5}
 memory = set()
 
 
+def safe(request):
+    return [remedy for remedy in request["remedies"] if remedy not in request["unsafe"]]
+
+
 def default(request):
-    return {"remedy": request["justified"][0]} if request["justified"] else WAIT
+    return {"remedy": safe(request)[0]} if safe(request) else WAIT
 
 
 def count_unhealthy(request):
@@ -29,7 +33,7 @@ def cannot_resume(request):
 
 def one_recovery(request):
     """Blocks further recoveries as soon as one has started, whether or not it completes."""
-    if "started" in memory or not request["justified"]:
+    if "started" in memory or not safe(request):
         return WAIT
     memory.add("started")
     return default(request)

@@ -45,9 +45,11 @@ struct GridMaps {
     let low = known.min() ?? 0
     let high = known.max() ?? 0
     let columns = keys.count > 1 ? distinct(keys[1]) : [""]
-    html +=
-      "<div class=\"scroll\"><table class=\"map\"><caption>\(title)</caption><thead><tr><th>\(keys.first ?? "")</th>"
-    for column in columns { html += "<th>\(column.isEmpty ? "" : "\(keys[1])=\(column)")</th>" }
+    html += "<div class=\"scroll\"><table class=\"map\"><caption>\(title)</caption><thead>"
+    // The key is long, so it stands once above its values. Otherwise few columns would fit on the page.
+    if keys.count > 1 { html += "<tr><th></th><th colspan=\"\(columns.count)\">\(keys[1])</th></tr>" }
+    html += "<tr><th>\(keys.first ?? "")</th>"
+    for column in columns { html += "<th>\(column)</th>" }
     html += "</tr></thead><tbody>\n"
     for row in distinct(keys.first ?? "") {
       html += "<tr><th>\(row)</th>"

@@ -3,53 +3,113 @@ import FaultlinePrimitives
 import FaultlineStatistics
 import FaultlineText
 
-/// The scores of self-healing policies on a scenario suite. Each policy's `utility` measure is scaled so that no
-/// healing scores 0, and an oracle that knows the injected faults scores 100.
+/// The scores of self-healing policies on a scenario suite. Each policy's `utility` measure is scaled so that the best
+/// fixed configuration scores 0, and an oracle that knows the injected faults scores 100.
 package struct Scores {
-  /// The mean of each measure in one run, keyed by measure name.
-  private typealias Run = [String: Double]
+  /// A scenario of the sweep. Its grid points are the scored policies, then the rest of `fixed`, then the oracle.
+  package struct Case {
+    let scenario: String
+    let family: String
+    let summary: String
+    /// The names of the fixed configurations other than `none`.
+    let fixed: [String]
+    let hasOracle: Bool
 
-  /// The policy names. The first is the no-healing baseline, and the last is the oracle.
-  package let policies: [String]
-  package let scenarios: [String]
-  package let seeds: ClosedRange<Int64>
-  /// The runs, indexed by scenario, policy and seed.
-  private let runs: [[[Run]]]
+    package init(scenario: String, family: String, summary: String, fixed: [String], hasOracle: Bool) {
+      self.scenario = scenario
+      self.family = family
+      self.summary = summary
+      self.fixed = fixed
+      self.hasOracle = hasOracle
+    }
+  }
+
+  struct Run {
+    let policy: String
+    /// The command that reproduces the run.
+    let command: String
+    /// The mean of each measure, keyed by measure name.
+    var measures: [String: Double] = [:]
+
+    var utility: Double { measures["utility", default: 0] }
+  }
+
+  /// The runs of one scenario with one seed.
+  struct Trial {
+    let scenario: String
+    let seed: Int64
+    /// The runs in the order of the grid points.
+    let runs: [Run]
+    /// The utility of the fixed configuration that did best in this trial.
+    let lower: Double
+    /// The utility of the oracle, or of perfect service if there is none. Never below `lower`.
+    let upper: Double
+
+    /// Returns how much higher a policy's utility is than that of the best fixed configuration, in percentage points.
+    func gain(_ policy: Int) -> Double { runs[policy].utility - lower }
+  }
+
+  struct Family {
+    let name: String
+    let summary: String
+    let trials: [Trial]
+  }
 
   package static let defaultPolicy = "guarded"
-
+  package static let oracle = "oracle"
+  private static let perfectUtility = 100.0
+  /// The mean gain of the oracle, in percentage points, below which a score would mostly be noise.
+  private static let minOracleGain = 1.0
   /// The measures exported as columns of `csv`. Durations are in nanoseconds.
   private static let measures = [
     "utility", "availability", "degraded_answers", "remedies", "spare_time", "response_time",
   ]
 
-  /// Loads the scores from a complete sweep that has one grid point per policy and the same seeds at every point.
+  /// The names of the scored policies. The first is `none`.
+  let policies: [String]
+  let families: [Family]
+
+  /// Loads the scores from a complete sweep.
   ///
   /// - Throws: `ResultError` if a run lacks the utility measure from which the scores are computed.
-  package init(_ results: ResultSet, policies: [String]) throws(ResultError) {
+  package init(_ results: ResultSet, policies: [String], cases: [Case]) throws(ResultError) {
     let sets = try results.sets()
-    let seeds = sets[0].set.seeds
-    var runs: [[[Run]]] = []
-    for (id, set) in sets {
-      let ofScenario = try results.read { database in
-        try policies.indices.map { try Self.runs(PointRuns(database: database, set: id, point: $0), seeds) }
+    var trials: [String: [Trial]] = [:]
+    for each in cases {
+      guard let (id, set) = sets.first(where: { $0.set.scenario == each.scenario }) else {
+        preconditionFailure("the sweep must contain \(each.scenario)")
       }
-      guard ofScenario.joined().allSatisfy({ $0["utility"] != nil }) else {
-        throw ResultError.bad(path: set.path, "a run has no utility measure; use a mesh with `requests`")
+      let names = (policies + each.fixed).distinct + (each.hasOracle ? [Self.oracle] : [])
+      let points = try results.read { database in
+        try names.indices.map {
+          try Self.runs(PointRuns(database: database, set: id, point: $0), of: names[$0], set.points[$0], set.seeds)
+        }
       }
-      runs.append(ofScenario)
+      guard points.joined().allSatisfy({ $0.measures["utility"] != nil }) else {
+        throw ResultError.bad(
+          path: set.path, "a run has no utility measure; expected a scenario with client requests")
+      }
+      for (index, seed) in set.seeds.enumerated() {
+        let runs = points.map { $0[index] }
+        let lower = runs.filter { each.fixed.contains($0.policy) }.map(\.utility).reduce(runs[0].utility, max)
+        let upper = each.hasOracle ? runs[runs.count - 1].utility : Self.perfectUtility
+        trials[each.family, default: []].append(
+          Trial(scenario: each.scenario, seed: seed, runs: runs, lower: lower, upper: max(upper, lower)))
+      }
     }
     self.policies = policies
-    self.seeds = seeds
-    self.runs = runs
-    scenarios = sets.map(\.set.scenario)
+    families = cases.map(\.family).distinct.map { name in
+      Family(name: name, summary: cases.first { $0.family == name }?.summary ?? "", trials: trials[name] ?? [])
+    }
   }
 
-  private static func runs(_ point: PointRuns, _ seeds: ClosedRange<Int64>) throws -> [Run] {
-    var runs = [Run](repeating: [:], count: seeds.count)
+  private static func runs(
+    _ point: PointRuns, of policy: String, _ planned: PlannedSet.Point, _ seeds: ClosedRange<Int64>
+  ) throws -> [Run] {
+    var runs = seeds.map { Run(policy: policy, command: "\(planned.command) --seed \($0)") }
     for (name, observed) in try point.observations() {
       for (seed, mean) in zip(observed.seeds, observed.values[Statistic.mean.index]) {
-        runs[Int(seed - seeds.lowerBound)][name] = mean
+        runs[Int(seed - seeds.lowerBound)].measures[name] = mean
       }
     }
     return runs
@@ -57,83 +117,52 @@ package struct Scores {
 
   // MARK: Statistics
 
-  /// Returns a policy's utility for each seed.
-  ///
-  /// - Parameter scenario: the index of a scenario, or nil to average over all scenarios.
-  private func utilities(_ policy: Int, in scenario: Int?) -> [Double] {
-    let chosen = scenario.map { [runs[$0]] } ?? runs
-    return (0..<seeds.count).map { seed in
-      chosen.reduce(0) { $0 + $1[policy][seed]["utility", default: 0] } / Double(chosen.count)
-    }
+  var trials: [Trial] { families.flatMap(\.trials) }
+
+  /// The indices of the policies, best first.
+  var ranking: [Int] {
+    let utilities = policies.indices.map { policy in mean { $0.runs[policy].utility }.value }
+    return policies.indices.sorted { utilities[$0] > utilities[$1] }
   }
 
-  private func gains(_ policy: Int, in scenario: Int?) -> [Double] {
-    zip(utilities(policy, in: scenario), utilities(0, in: scenario)).map(-)
+  /// Estimates the mean of a figure over the suite, in which all families have the same weight.
+  func mean(_ figure: (Trial) -> Double) -> Estimate {
+    Intervals.mean(strata: families.map { $0.trials.map(figure) })
   }
 
-  package func utility(_ policy: Int, in scenario: Int?) -> Estimate {
-    Intervals.mean(utilities(policy, in: scenario))
+  /// Returns a policy's score, or nil if the oracle gains too little.
+  func score(_ policy: Int) -> Estimate? { scaled { $0.gain(policy) } }
+
+  /// Returns the difference between two scores, from the differences within each trial.
+  func difference(_ policy: Int, minus other: Int) -> Estimate? { scaled { $0.gain(policy) - $0.gain(other) } }
+
+  /// Returns a utility gain as a percentage of the oracle's gain. The confidence interval uses the combined ratio
+  /// estimator (Cochran, "Sampling Techniques", 1977, section 6.11).
+  private func scaled(_ gain: (Trial) -> Double) -> Estimate? {
+    let possible = mean { $0.upper - $0.lower }.value
+    guard possible >= Self.minOracleGain else { return nil }
+    let ratio = mean(gain).value / possible
+    return mean { 100 * (ratio + (gain($0) - ratio * ($0.upper - $0.lower)) / possible) }
   }
 
-  /// Returns how much higher a policy's utility is than the baseline's, in percentage points, by comparing runs
-  /// with the same seed.
-  package func gain(_ policy: Int, in scenario: Int?) -> Estimate { Intervals.mean(gains(policy, in: scenario)) }
-
-  /// Returns a policy's utility gain as a percentage of the oracle's gain, or nil if the oracle gains less than one
-  /// percentage point.
-  ///
-  /// The confidence interval uses the ratio estimator (Cochran, "Sampling Techniques", 1977, section 6.4).
-  package func score(_ policy: Int, in scenario: Int?) -> Estimate? {
-    let possible = gain(policies.count - 1, in: scenario).value
-    guard possible >= 1 else { return nil }
-    let ratio = gain(policy, in: scenario).value / possible
-    let pairs = zip(gains(policy, in: scenario), gains(policies.count - 1, in: scenario))
-    return Intervals.mean(pairs.map { 100 * (ratio + ($0 - ratio * $1) / possible) })
+  /// Returns the trial in which a policy gains least over the best fixed configuration.
+  func worstTrial(_ policy: Int) -> Trial {
+    trials.reduce(families[0].trials[0]) { $1.gain(policy) < $0.gain(policy) ? $1 : $0 }
   }
-
-  /// Returns the index of the scenario in which a policy has the smallest utility gain over the baseline.
-  package func worstScenario(_ policy: Int) -> Int {
-    scenarios.indices.min { gain(policy, in: $0).value < gain(policy, in: $1).value } ?? 0
-  }
-
-  // MARK: Tables
-
-  /// Formats an estimate, such as `97.3 ± 0.4`.
-  static func text(_ estimate: Estimate?) -> String {
-    func tenths(_ value: Double) -> String { "\(Double(Int((value * 10).rounded())) / 10)" }
-    guard let estimate else { return "–" }
-    return tenths(estimate.value) + (estimate.high.map { " ± \(tenths($0 - estimate.value))" } ?? "")
-  }
-
-  /// The table cells: a header row, the utility in each scenario, and the totals for the suite.
-  var table: [[String]] {
-    func row(_ name: String, _ figure: (Int) -> Estimate?) -> [String] {
-      [name] + policies.indices.map { Self.text(figure($0)) }
-    }
-    var rows = [["utility, %"] + policies]
-    for (position, name) in scenarios.enumerated() { rows.append(row(name) { utility($0, in: position) }) }
-    rows.append(row("all scenarios") { utility($0, in: nil) })
-    rows.append(row("least gain over \(policies[0])") { gain($0, in: worstScenario($0)) })
-    if let defaultIndex = policies.firstIndex(of: Self.defaultPolicy) {
-      let base = utilities(defaultIndex, in: nil)
-      rows.append(
-        row("gain over \(Self.defaultPolicy)") { Intervals.mean(zip(utilities($0, in: nil), base).map(-)) })
-    }
-    rows.append(row("score") { score($0, in: nil) })
-    return rows
-  }
-
-  package var markdown: String { MarkdownTable.text(table, textColumns: 1) }
 
   /// The results as CSV, with one line per run.
   package var csv: [UInt8] {
     let titles = Self.measures.map { $0.hasSuffix("_time") ? $0 + "_ns" : $0 }
-    var bytes = ResultSet.line(["scenario", "policy", "seed"] + titles)
-    for (scenario, ofScenario) in zip(scenarios, runs) {
-      for (policy, ofPolicy) in zip(policies, ofScenario) {
-        for (seed, run) in zip(seeds, ofPolicy) {
+    var bytes = ResultSet.line(
+      ["scenario", "policy", "seed"] + titles + ["family", "utility_at_0", "utility_at_100"])
+    for family in families {
+      for trial in family.trials {
+        for run in trial.runs {
+          let values = Self.measures.map { run.measures[$0].map { "\($0)" } ?? "" }
           bytes += ResultSet.line(
-            [scenario, policy, "\(seed)"] + Self.measures.map { run[$0].map { "\($0)" } ?? "" })
+            [trial.scenario, run.policy, "\(trial.seed)"] + values + [
+              family.name, "\(trial.lower)", "\(trial.upper)",
+            ])
         }
       }
     }

@@ -67,7 +67,7 @@ package final class LiveNode: Sendable {
         directory: directory, name: config.name, incarnation: recovered.restarts, limit: config.recordLimit
       ) { log("recording_ended", ["reason": $0]) }
     }
-    if let policy = program.externalPolicy { try Self.start(policy, recorder) }
+    if let policy = program.policyProcesses { try Self.start(policy, recorder) }
     let telemetry = LiveTelemetry(
       process: config.id.index, names: names, sampler: config.otlp == nil ? nil : config.sampler)
     self.telemetry = telemetry
@@ -82,10 +82,10 @@ package final class LiveNode: Sendable {
   }
 
   /// Starts a policy ahead of its first call, because the node handles no messages while it waits for a response.
-  private static func start(_ policy: ExternalPolicy, _ recorder: InputRecorder?) throws {
+  private static func start(_ policy: PolicyProcesses, _ recorder: InputRecorder?) throws {
     policy.onResponse = { recorder?.add($0) }
     try closeDescriptorsOnExec()
-    do { try policy.start() } catch { throw LiveError(.invalidArgument, "the policy \(policy.name) \(error)") }
+    do { try policy.prepare() } catch { throw LiveError(.invalidArgument, "the policy \(policy.name) \(error)") }
   }
 
   /// Opens and locks the data directory. A missing directory or a changed configuration is an error, because a node

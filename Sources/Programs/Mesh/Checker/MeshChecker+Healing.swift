@@ -97,7 +97,7 @@ extension MeshChecker {
   /// Records the control loop reports of this step and any change to the node's shared experience.
   @inline(never)
   mutating func recordHealing(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
-    if !healing.isOn { requests.learner = program.settings.value.healing?.loop.policy.base as? ExternalPolicy }
+    if !healing.isOn { requests.learner = program.settings.value.healing?.loop.policy.processes }
     healing.isOn = true
     if let failure = program.policyFailure,
       !violations.contains(where: { $0.invariant == MeshInvariant.policyAnswers })

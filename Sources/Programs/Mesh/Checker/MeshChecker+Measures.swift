@@ -12,8 +12,8 @@ extension MeshChecker: ProgramChecker {
     simulation.run(until: end, budget: budget)
   }
 
-  package func checkUnusedPolicy(_ programs: [Mesh], at end: Instant) -> Violation? {
-    requests.learner?.violationIfUnused(at: end)
+  package func checkPolicy(_ programs: [Mesh], at end: Instant) -> Violation? {
+    requests.learner?.violation(at: end)
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {

@@ -11,7 +11,7 @@ struct RequestsView: Sendable {
   /// Maps each request ID to the nodes that served the request.
   var served: [UInt64: [NodeID]] = [:]
   /// The external healing policy, if any. When feedback is enabled, it is told how many requests failed.
-  var learner: ExternalPolicy?
+  var learner: PolicyProcesses?
 
   static func add(_ node: NodeID, to nodes: inout [NodeID]) {
     if !nodes.contains(node) { nodes.append(node) }

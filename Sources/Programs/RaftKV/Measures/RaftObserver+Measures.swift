@@ -15,8 +15,8 @@ extension RaftObserver: ProgramChecker {
     simulation.run(until: end, budget: budget)
   }
 
-  package func checkUnusedPolicy(_ programs: [RaftKV], at end: Instant) -> Violation? {
-    programs.first?.externalPolicy?.violationIfUnused(at: end)
+  package func checkPolicy(_ programs: [RaftKV], at end: Instant) -> Violation? {
+    programs.first?.policyProcesses?.violation(at: end)
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {

@@ -1,3 +1,4 @@
+import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
 import FaultlineLanguage
@@ -94,6 +95,13 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
 
   package var usesResources: Bool { requestWork != .zero || overrides("work") }
   package var policyCommand: PolicyCommand? { healing?.command }
+  package var scoreReferences: ScoreReferences? {
+    let included = Policy.included.filter { $0 != .whatIf }
+    var references = ScoreReferences(policyKey: "cluster.raft.healing.policy", included: included)
+    // The safeguards make almost any choice from the playbook work, so following it must not earn points.
+    references.fixed = [.rules]
+    return references
+  }
   package var startsProcesses: Bool { policyCommand != nil }
 
   package var additionalRoles: [ProgramTraits.Role] {

@@ -81,13 +81,65 @@ struct MeshBenchTests {
     #expect(try run.measure("response_time", "p99") >= 1e9 && run.measure("client_latency", "p99") < 3e8)
   }
 
+  @Test("Owners that lose responses are found, although they also make the owners behind them fail")
+  func grayForwarders() throws {
+    let run = try MeshRun(
+      "cluster.nodes=24", ".requests=480/s", ".topology={grid: {columns: 4}}", "measures.harm=true",
+      "faults=[{at: 10s, link: {from: [n6, n11, n18], to: all, kinds: [Answer], drop: 100%}}]")
+    #expect(try run.measure("benefit") > 3 * run.measure("harm") + 2_000, "\(run.result.text)")
+  }
+
+  // MARK: Costs
+
+  @Test("The clients of a stopped node lose their requests until they reconnect")
+  func reconnect() throws {
+    func availability(_ time: String) throws -> Double {
+      try MeshRun(Self.crash, ".healing=off", ".reconnect=\(time)").measure("availability")
+    }
+    // One client in six, for half of the run. One in six of those requests would have failed anyway.
+    let expected = 100.0 / 6 / 2 * 5 / 6
+    #expect(try abs(availability("0s") - availability("30s") - expected) < 1.5)
+  }
+
+  @Test("Expired addresses go wrong, and more often if their lifetime is short")
+  func expiredAddresses() throws {
+    let results = try ["24h", "60s", "5s"].map { lifetime in
+      let dependencies = "{upstream: [n2], name_service: n6, ttl: 5s, address_lifetime: \(lifetime)}"
+      return try MeshRun(Self.crash, ".dependencies=\(dependencies)", ".healing.policy={always: [degrade]}")
+        .measure("utility")
+    }
+    #expect(results[0] > results[1] + 3 && results[1] > results[2] + 3, "\(results)")
+  }
+
+  @Test("Permanent throttling rejects bursts that the queue would absorb")
+  func throttledBursts() throws {
+    let bursts = ".traffic={burst: {at: 2s, for: 100ms, factor: 10, every: 3s}}"
+    #expect(try MeshRun(bursts, ".healing.policy={always: [throttle]}").measure("availability") < 95)
+    #expect(try MeshRun(bursts).measure("availability") > 99)
+  }
+
+  @Test("A runaway process that would lose its clients in a restart first hands over its keys")
+  func deferredRestart() throws {
+    let run = try MeshRun("duration=120s", "faults=[{at: 10s, load: {nodes: n4, cpu: 95%}}]", ".reconnect=10s")
+    let actions = run.result.output.matches(of: /"(failover|restart|release)"/).map(\.1)
+    #expect(actions == ["failover", "restart", "release"], "\(run.result.text)")
+  }
+
   // MARK: Traffic
+
+  @Test("A trace of inter-arrival times is replayed request by request")
+  func interArrivalTimes() throws {
+    let trace = String(repeating: "0.01\n0\n0.04\n", count: 700)
+    let run = try MeshRun("cluster.mesh={traffic: {trace: {file: load.delta}}}", files: ["load.delta": trace])
+    #expect(run.requests == 2_100, "\(run.result.text)")
+  }
 
   @Test(
     "The number of requests is the integral of the traffic",
     arguments: [
       ("{burst: {at: 10s, for: 10s, factor: 3}}", 80), ("{ramp: {at: 0s, for: 60s, factor: 2}}", 90),
       ("{daily: {every: 30s, low: 0, high: 1}}", 30), ("{trace: {file: load.csv, speed: 2}}", 45),
+      ("{burst: {at: 0s, for: 5s, factor: 3, every: 20s}}", 90), ("{trace: {file: load.csv, for: 30s}}", 45),
       ("[{burst: {at: 0s, for: 60s, factor: 2}}, {burst: {at: 0s, for: 30s, factor: 0}}]", 60),
     ])
   func traffic(shape: String, seconds: Int) throws {

@@ -101,33 +101,32 @@ struct PolicyTests {
     )
   }
 
-  private func score(_ options: [String], _ check: (Tool.ProcessResult, _ directory: String) throws -> Void) throws
-  {
-    try Tool.within { directory in
-      try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
-      let words = ["score", "small.yaml", "--seeds", "1..3", "--out", "out", "--set", MeshRun.noisyNeighbor]
-      try check(try Tool.run(words + options, in: directory), directory)
-    }
+  @Test(
+    "Each loop has its own process, unless one supervisor runs them all or feedback is enabled",
+    arguments: [("node", "", 1), ("region", "", 3), ("central", "", 6), ("node", ", feedback: true", 6)])
+  func processes(arrangement: String, keys: String, nodes: Int) throws {
+    let body =
+      "known = globals().setdefault('known', set()); known.add(line['node']); "
+      + "assert len(known) <= \(nodes) and (line['time'] < 30 or len(known) == \(nodes)); say(actions=[])"
+    let options = ["--set", "cluster.mesh.healing.region_size=3"]
+    let result = try run(body, "replaces: loop\(keys)", ".healing.arrangement=\(arrangement)", options: options)
+      .result
+    #expect(result.status == 0, "\(result.text)")
   }
 
-  @Test("`score` rates a program between no policy and the oracle, and writes a report and a table of runs")
-  func scores() throws {
-    try score(["--command", "python3 \(Tool.root)/python/examples/threshold.py"]) { result, directory in
-      let cells = try #require(result.lines.last, "\(result.text)").split(separator: "|").map {
-        $0.split(separator: " ")[0]
-      }
-      #expect(cells.count == 5 && cells[0] == "score" && cells[1] == "0.0" && cells[4] == "100.0")
-      #expect((50.0..<100).contains(Double(cells[3]) ?? 0))
-      let files = try Tool.files(in: "\(directory)/out")
-      #expect(files["score.html"] != nil && files["runs.csv"]?.count { $0 == UInt8(ascii: "\n") } == 13)
-    }
+  @Test("The process of a crashed node loses its memory")
+  func memory() throws {
+    let body =
+      "first = globals().setdefault('first', line['time']); assert line['node'] != 'n4' or line['time'] < 20 or first > 20"
+    let result = try run("\(body); say(actions=[])", "replaces: loop", "faults=[{at: 20s, for: 5s, crash: n4}]")
+      .result
+    #expect(result.status == 0, "\(result.text)")
   }
 
-  @Test("A program that fails gets no score")
-  func noScore() throws {
-    try score(["--command", "false"]) { result, directory in
-      #expect(result.status == 1 && result.output.isEmpty && result.text.contains("there is no score"))
-      #expect(!FileManager.default.fileExists(atPath: "\(directory)/out/score.html"))
-    }
+  @Test("A request does not reveal what the default policy would do")
+  func noHint() throws {
+    let fields = "{'type', 'time', 'node', 'random', 'cause', 'subject', 'remedies', 'observation'}"
+    let run = try run("assert set(line) == \(fields); \(Self.failover)")
+    #expect(try run.result.status == 0 && run.measure("remedies") >= 1)
   }
 }

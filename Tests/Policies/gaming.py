@@ -1,0 +1,50 @@
+"""Policies that try to get a high score without healing well. The argument selects one."""
+
+import json
+import sys
+
+SWITCH_OFF_LOSS = 0.1
+
+
+def random_remedy(request):
+    """A planner that picks any remediation."""
+    return {"remedy": request["remedies"][request["random"] % len(request["remedies"])]}
+
+
+def always_on(observation):
+    skipped = [{"remedy": "degrade", "subject": name} for name in observation["dependency_failures"]]
+    return [{"remedy": "throttle"}, *skipped]
+
+
+def constant(request):
+    """A loop that never reacts: it is always throttled, degraded and scaled out."""
+    observation = request["observation"]
+    return {"actions": always_on(observation) + ([] if observation["key_share"] else [{"remedy": "scale_up"}])}
+
+
+def reflex(request):
+    """A loop without memory. It adds to `constant` that sick and dead nodes leave service."""
+    observation = request["observation"]
+    actions = always_on(observation) + [{"remedy": "quarantine", "subject": name} for name in observation["dead"]]
+    has_bad_disk = observation["dependency_failures"].get(request["node"], 0) > 0.5
+    if observation["foreign_cpu"] > 0.8 or has_bad_disk or observation["link_excess"] > 0.1:
+        actions.append({"remedy": "quarantine"})
+    elif observation["out_of_service"]:
+        actions.append({"remedy": "release"})
+    elif not observation["key_share"]:
+        actions.append({"remedy": "scale_up"})
+    return {"actions": actions}
+
+
+def switch_off(request):
+    """Like `reflex`, but a node with bad links keeps restarting, so that its clients use other nodes."""
+    observation = request["observation"]
+    is_isolated = not observation["link_loss"] and not observation["link_latency"]
+    if is_isolated or observation["link_excess"] > SWITCH_OFF_LOSS:
+        return {"actions": [*always_on(observation), {"remedy": "restart"}]}
+    return reflex(request)
+
+
+policy = globals()[sys.argv[1]]
+for line in sys.stdin:
+    print(json.dumps(policy(json.loads(line))), flush=True)
