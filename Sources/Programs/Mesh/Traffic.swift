@@ -131,7 +131,11 @@ extension TrafficShape {
       throw length.keyError("'speed' is also set; remove one of the two keys")
     }
     let fitting = try trace.length / length.positiveDuration().seconds * 1e3
-    speed = UInt64(min(max(fitting.rounded(), 1), Double(Self.maxSpeed)))
+    guard (1...Double(Self.maxSpeed)).contains(fitting) else {
+      throw length.error(
+        "the trace lasts \(trace.length) s; expected from 0.001 to 1000000 times as long as this time")
+    }
+    speed = UInt64(fitting.rounded())
   }
 
   private var written: String {
@@ -146,7 +150,11 @@ extension TrafficShape {
         element throws(ScenarioError) in
         let (name, inner) = try FieldReader(element.value, name: element.name, keys: names).exactlyOne(of: names)
         guard let kind = Kind(rawValue: name), kind != .trace else { return try TrafficShape(trace: inner) }
-        return try keys(kind).read(inner)
+        let shape = try keys(kind).read(inner)
+        if let period = shape.period, period <= shape.length, let every = inner.inner("every") {
+          throw every.mismatch(expected: "a time longer than the burst")
+        }
+        return shape
       }
     },
     write: { CanonicalYAML.list($0.map(\.written)) },

@@ -50,7 +50,7 @@ struct TrafficTrace: Hashable, Sendable {
       }
       let time = try data.number(line.cells[0], in: 0...1e15, line: line.line, "a time in seconds")
       let rate = try data.number(
-        line.cells[1], in: 0...Self.maxRate, line: line.line, "requests per second, 0 or more")
+        line.cells[1], in: 0...Self.maxRate, line: line.line, "requests per second, 0 or more, and at most 1e15")
       let second = time - (origin ?? time)
       guard rows.last.map({ $0.second < second }) ?? true else {
         throw data.error(
@@ -74,7 +74,8 @@ struct TrafficTrace: Hashable, Sendable {
       arrivals.append(Instant(nanoseconds: Int64((total * 1e9).rounded())))
     }
     guard let end = arrivals.last, end > .zero else {
-      throw data.error(line: lines.last?.line ?? 1, "found only zeros; expected a positive inter-arrival time")
+      throw data.error(
+        line: lines.last?.line ?? 1, "the trace lasts no time; expected a positive inter-arrival time")
     }
     let windows = min(max(arrivals.count / Self.requestsPerWindow, 1), Self.maxWindows)
     let width = total / Double(windows)

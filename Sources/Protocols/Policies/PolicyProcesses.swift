@@ -15,6 +15,8 @@ package final class PolicyProcesses: @unchecked Sendable {
   private static let verifiedProcesses = 3
   /// How many replays must agree before a mismatch is attributed to outside information instead of chance.
   private static let confirmingReplays = 10
+  /// A verified policy has no state to save, so it gets little time to exit.
+  private static let exitTimeWhenVerified = Nanoseconds.milliseconds(500)
   /// Kills the process groups in the last line of its input when that input ends.
   private static let watchdogScript = "while read -r line; do groups=$line; done; kill -KILL $groups"
 
@@ -46,7 +48,8 @@ package final class PolicyProcesses: @unchecked Sendable {
   deinit {
     // Closes standard input first, so that a learning policy can save its state.
     for child in children { child.closeInput() }
-    let deadline = ContinuousClock.now + .nanoseconds(command.timeout.count)
+    let patience = command.isVerified ? Self.exitTimeWhenVerified : command.timeout
+    let deadline = ContinuousClock.now + .nanoseconds(patience.count)
     for child in children {
       _ = child.rest { Interruption.isRequested || ContinuousClock.now > deadline }
       // The program may have exited and left child processes behind.

@@ -30,11 +30,15 @@ package struct ScoreTables {
   var legend: String {
     let lower = Self.text(scores.mean(\.lower).value)
     let upper = Self.text(scores.mean(\.upper).value)
-    let hasOracle = scores.trials.contains { $0.runs.last?.policy == Scores.oracle }
+    let references = scores.trials.map {
+      $0.runs.contains { $0.policy == Scores.oracle } ? "the oracle" : "perfect service"
+    }
+    let best = "the best fixed configuration (\(lower) % utility)"
+    let top = "\(references.distinct.joined(separator: " or ")) (\(upper) %)"
     let scale =
       scores.score(0) == nil
-      ? "There are no scores, because the best fixed configuration (\(lower) % utility) leaves less than one point to gain."
-      : "0 is the best fixed configuration (\(lower) % utility), and 100 is \(hasOracle ? "the oracle" : "perfect service") (\(upper) %)."
+      ? "There are no scores, because \(top) is less than one point above \(best)."
+      : "0 is \(best), and 100 is \(top)."
     return
       "\(scale)\nIntervals are 95 %, and differences are paired. The worst case is in points of utility, relative to 0."
   }

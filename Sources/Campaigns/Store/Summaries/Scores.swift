@@ -56,7 +56,7 @@ package struct Scores {
   }
 
   package static let defaultPolicy = "guarded"
-  package static let oracle = "oracle"
+  static let oracle = "oracle"
   private static let perfectUtility = 100.0
   /// The mean gain of the oracle, in percentage points, below which a score would mostly be noise.
   private static let minOracleGain = 1.0
@@ -79,7 +79,7 @@ package struct Scores {
       guard let (id, set) = sets.first(where: { $0.set.scenario == each.scenario }) else {
         preconditionFailure("the sweep must contain \(each.scenario)")
       }
-      let names = (policies + each.fixed).distinct + (each.hasOracle ? [Self.oracle] : [])
+      let names = (policies + each.fixed + (each.hasOracle ? [Self.oracle] : [])).distinct
       let points = try results.read { database in
         try names.indices.map {
           try Self.runs(PointRuns(database: database, set: id, point: $0), of: names[$0], set.points[$0], set.seeds)
@@ -92,7 +92,7 @@ package struct Scores {
       for (index, seed) in set.seeds.enumerated() {
         let runs = points.map { $0[index] }
         let lower = runs.filter { each.fixed.contains($0.policy) }.map(\.utility).reduce(runs[0].utility, max)
-        let upper = each.hasOracle ? runs[runs.count - 1].utility : Self.perfectUtility
+        let upper = runs.first { $0.policy == Self.oracle }?.utility ?? Self.perfectUtility
         trials[each.family, default: []].append(
           Trial(scenario: each.scenario, seed: seed, runs: runs, lower: lower, upper: max(upper, lower)))
       }
@@ -142,6 +142,10 @@ package struct Scores {
     let possible = mean { $0.upper - $0.lower }.value
     guard possible >= Self.minOracleGain else { return nil }
     let ratio = mean(gain).value / possible
+    // With a single trial in which there is something to gain, the estimator would claim certainty.
+    guard trials.count(where: { $0.upper > $0.lower }) > 1 else {
+      return Estimate(value: 100 * ratio, low: nil, high: nil)
+    }
     return mean { 100 * (ratio + (gain($0) - ratio * ($0.upper - $0.lower)) / possible) }
   }
 

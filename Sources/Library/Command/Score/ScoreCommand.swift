@@ -24,8 +24,8 @@ struct ScoreCommand: ParsableCommand {
       each run, the generated scenarios in DIR/scenarios, and the sweep in DIR/sweep. All are replaced each time, \
       because a program may have changed. docs/how-to/policies.md describes how to write a policy.
 
-      Exit codes: 0 the scores are written · 1 a run violated an invariant, or a policy failed · 65 bad input · 70 \
-      a run crashed or hung · 130 interrupted.
+      Exit codes: 0 the scores are written · 1 a run violated an invariant, or a policy failed · 64 usage error · \
+      65 bad input · 70 a run crashed or hung · 74 cannot write · 130 interrupted.
       """)
 
   @Argument(
@@ -86,6 +86,13 @@ struct ScoreCommand: ParsableCommand {
     guard replaces.count <= 1 || replaces.count == command.count else {
       throw ValidationError(
         "found --replaces \(replaces.count) times; expected it once, or once for each --command")
+    }
+    guard replaces.isEmpty || !command.isEmpty else { throw ValidationError("--replaces needs a --command") }
+    if let map = policy.first(where: { $0.contains(":") && !$0.hasPrefix("{always:") }) {
+      throw ValidationError("--policy takes a name; found '\(map.sanitized)'. Use --command for a program")
+    }
+    if let setting = settings.texts.first(where: { $0.contains(/^cluster\.\w+\.healing\.policy[=.]/) }) {
+      throw ValidationError("found --set \(setting.sanitized); use --policy or --command to select a policy")
     }
     guard command.distinct == command else { throw ValidationError("each --command must differ from the others") }
     guard command.allSatisfy({ !$0.allSatisfy(\.isWhitespace) }) else {

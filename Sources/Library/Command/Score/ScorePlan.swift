@@ -27,7 +27,7 @@ struct ScorePlan {
     var name: String { isVerified ? command : "\(command) (nondeterministic)" }
 
     var yaml: String {
-      let words = command.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.word(String($0)) }
+      let words = command.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.quoted(String($0)) }
       return "{command: \(CanonicalYAML.list(words)), replaces: [\(replaces)], verify: \(isVerified)}"
     }
   }
@@ -44,7 +44,7 @@ struct ScorePlan {
   init(_ inputs: [Input], named: [String]?, programs: [Program], settings: [String]) throws {
     let references = try inputs.map { try Self.references(of: $0.file) }
     let common = Policy.included.filter { policy in references.allSatisfy { $0.included.contains(policy) } }
-    let names = ([Policy.none.name] + (named ?? common.map(\.name))).distinct.filter { $0 != Scores.oracle }
+    let names = ([Policy.none.name] + (named ?? common.map(\.name))).distinct
     let scored = names.map { ($0, CanonicalYAML.word($0)) } + programs.map { ($0.name, $0.yaml) }
     policies = scored.map(\.0)
     for (input, references) in zip(inputs, references) {

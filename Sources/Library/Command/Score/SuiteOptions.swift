@@ -51,6 +51,9 @@ struct SuiteOptions: ParsableArguments {
     let suite = Suite(
       system: system ?? .mesh, part: suite ?? .train, topologies: try topology.map(Self.topology),
       traces: trace.map(Self.yaml))
+    if let missing = trace.first(where: { !FileManager.default.isReadableFile(atPath: $0) }) {
+      throw CommandError(.badInput, "--trace: \(missing): cannot open the file")
+    }
     Self.removeGenerated(in: directory)
     let inputs = try seeds.flatMap(suite.scenarios).map { scenario in
       let path = "\(directory)/\(scenario.name).yaml"
@@ -76,21 +79,37 @@ struct SuiteOptions: ParsableArguments {
     let location = FileLocation(file: "--topology")
     let file = Tree.Entry(
       key: "file", location: location, value: Tree(location: location, content: .text(path, plain: false)))
-    let nodes: Int
+    let graph: Graph
     do {
-      nodes = try TrustBoundary.enclose { () throws(ScenarioError) in
+      graph = try TrustBoundary.enclose { () throws(ScenarioError) in
         TrustBoundary.current.trust(source: location.file)
         let map = Tree(location: location, content: .map([file]))
-        return try Graph(DataText(FieldReader(map, name: location.file, keys: DataFile.keys))).nodes.count
+        return try Graph(DataText(FieldReader(map, name: location.file, keys: DataFile.keys)))
       }
     } catch {
       throw CommandError(.badInput, error.file == location.file ? error.message : "\(error)")
     }
+    let nodes = graph.nodes.count
     guard topologySizes.contains(nodes) else {
       throw CommandError(
         .badInput,
         "\(path): found \(nodes) nodes; expected \(topologySizes.lowerBound) to \(topologySizes.upperBound)")
     }
+    if let node = graph.unreachableNode {
+      throw CommandError(
+        .badInput, "\(path): found no path to the node \(quoted(node)); expected a connected graph")
+    }
     return Suite.Topology(path: yaml(path), nodes: nodes)
+  }
+}
+
+extension Graph {
+  /// The name of a node that has no path to the first node; nil if the graph is connected.
+  fileprivate var unreachableNode: String? {
+    var reached: Set = [0]
+    while let edge = edges.first(where: { reached.contains($0.first) != reached.contains($0.second) }) {
+      reached.formUnion([edge.first, edge.second])
+    }
+    return nodes.indices.first { !reached.contains($0) }.map { nodes[$0] }
   }
 }

@@ -6,7 +6,10 @@ struct ScoreTests {
   /// Scores a loop in a small mesh with a noisy neighbor.
   ///
   /// - Parameter body: Python code that sets `actions` for the request `line`.
-  private func score(loop body: String, _ check: (Tool.ProcessResult, _ directory: String) throws -> Void) throws {
+  private func score(
+    loop body: String, command: String = "python3 loop.py",
+    _ check: (Tool.ProcessResult, _ directory: String) throws -> Void
+  ) throws {
     try Tool.within { directory in
       let program = """
         import json, os, random, sys
@@ -19,7 +22,7 @@ struct ScoreTests {
       try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
       let words = ["score", "small.yaml", "--seeds", "1..2", "--out", "out", "--set", MeshRun.noisyNeighbor]
       try check(
-        try Tool.run(words + ["--replaces", "loop", "--command", "python3 loop.py"], in: directory), directory)
+        try Tool.run(words + ["--replaces", "loop", "--command", command], in: directory), directory)
     }
   }
 
@@ -38,6 +41,14 @@ struct ScoreTests {
       let files = try Tool.files(in: "\(directory)/out")
       // Three scored policies, one more fixed configuration and the oracle, with two seeds.
       #expect(files["score.html"] != nil && files["runs.csv"]?.count { $0 == UInt8(ascii: "\n") } == 1 + 5 * 2)
+    }
+  }
+
+  @Test("The arguments of a program reach it unchanged, although YAML would parse them")
+  func arguments() throws {
+    let body = "actions = []; assert sys.argv[1:] == ['a,b', '[1]', '#x', 'k:']"
+    try score(loop: body, command: "python3 loop.py a,b [1] #x k:") { result, _ in
+      #expect(result.status == 0, "\(result.text)")
     }
   }
 
@@ -106,7 +117,8 @@ struct ScoreTests {
   @Test(
     "The suite takes the user's topology and trace, and reports an invalid one once",
     arguments: [
-      ("", "", nil), ("7\n", "", "ring.edges:9:"), ("", "-1\n", "load.delta:3:"), ("", "1 2\n", "load.delta:3:"),
+      ("", "", nil), ("8 9\n", "", "expected a connected graph"), ("7\n", "", "ring.edges:9:"),
+      ("", "-1\n", "load.delta:3:"), ("", "1 2\n", "load.delta:3:"),
     ] as [(String, String, String?)])
   func ownFiles(edges: String, intervals: String, error: String?) throws {
     try Tool.within { directory in
