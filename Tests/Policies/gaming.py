@@ -4,6 +4,7 @@ import json
 import sys
 
 SWITCH_OFF_LOSS = 0.1
+CLUSTER_REMEDIES = ("transfer_leadership", "restart", "replace", "remove", "add_voter")
 
 
 def random_remedy(request):
@@ -43,6 +44,19 @@ def switch_off(request):
     if is_isolated or observation["link_excess"] > SWITCH_OFF_LOSS:
         return {"actions": [*always_on(observation), {"remedy": "restart"}]}
     return reflex(request)
+
+
+def random_member(request):
+    """A cluster loop that applies any remediation to any member in every cycle."""
+    members = [name for name, each in request["observation"]["members"].items() if each["role"] != "spare"]
+    member, remedy = divmod(request["random"], len(CLUSTER_REMEDIES))
+    return {"actions": [{"remedy": CLUSTER_REMEDIES[remedy], "subject": members[member % len(members)]}]}
+
+
+def churn(request):
+    """A cluster loop that keeps replacing voters, whether or not they are healthy."""
+    voters = [name for name, each in request["observation"]["members"].items() if each["role"] == "voter"]
+    return {"actions": [{"remedy": "replace", "subject": voters[request["random"] % len(voters)]}]}
 
 
 policy = globals()[sys.argv[1]]

@@ -66,8 +66,10 @@ extension Incident {
       let staysContained = remedy?.isWorkaround == true ? !evidence.isServiceBad : context.isOutOfService
       return staysContained ? .wait : .escalate
     case .verifying(let since):
-      // Throttling takes effect at once, so the next sample shows whether it is enough.
-      let isOver = now - since >= settings.remedyTimeout || remedy == .throttle && shedsLoad
+      // Throttling takes effect at once, so the next sample shows whether it is enough. If a restart would come next,
+      // the loop still waits, because a short stall would be over before the node is back.
+      let mayRestart = cause == .runaway && !settings.defersRestart(against: cause)
+      let isOver = now - since >= settings.remedyTimeout || remedy == .throttle && shedsLoad && !mayRestart
       if isMitigated(evidence, context, isOver: isOver) { return .contain }
       return isOver && hasFailed(evidence) ? .escalate : .wait
     }

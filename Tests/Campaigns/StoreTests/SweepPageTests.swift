@@ -59,7 +59,7 @@ struct SweepPageTests {
       #expect(page.contains("grid failed in 16 of 160"))
       #expect(page.contains("failed: recovers violated: &lt;late&gt; &amp; slow") && !page.contains("<late>"))
       #expect(page.contains("./faultline run grid.yaml --set &#39;a=1, b=[x, y]&#39; --seed 10"))
-      #expect(page.contains("<th>b=[x, y]</th><th>b=[z]</th>"), "a value with a comma is one value")
+      #expect(page.contains("<th>[x, y]</th><th>[z]</th>"), "a value with a comma is one value")
       #expect(page.components(separatedBy: "class=\"cell\"").count == 9, "two maps of four")
       #expect(page.contains("--share:0%") && page.contains("--share:100%"))
       #expect(page.contains("These measures were the same in every run: leader changes 2."))

@@ -9,7 +9,7 @@ struct ClusterDraft {
   var faults: [String] = []
   private let settings: String
 
-  var leader: String { "n\(voters[0])" }
+  var majority: Int { voters.count / 2 + 1 }
 
   init(_ source: Dice) {
     var dice = source
@@ -40,12 +40,10 @@ struct ClusterDraft {
   /// Adds a fault that lasts for the scenario's fault period.
   mutating func inject(_ action: String) { faults.append("{at: \(start)s, for: \(length)s, \(action)}") }
 
-  /// Adds a permanent fault for each node, a few seconds apart.
-  mutating func stagger(_ numbers: [Int], _ action: (_ node: String) -> String) {
-    let gap = dice.roll(3...12)
-    for (position, number) in numbers.enumerated() {
-      faults.append("{at: \(start + position * gap)s, \(action("n\(number)"))}")
-    }
+  /// Adds permanent faults, a few seconds apart.
+  mutating func stagger(_ actions: [String]) {
+    let gap = dice.roll(3...10)
+    faults += actions.enumerated().map { "{at: \(start + $0 * gap)s, \($1)}" }
   }
 
   var yaml: String { "\(settings)\nfaults:\(faults.isEmpty ? " []" : faults.map { "\n  - \($0)" }.joined())" }
@@ -61,40 +59,41 @@ enum ClusterFamily: String, CaseIterable {
     switch self {
     case .commonCause: "All hosts lose most of their CPU at once, so no other member is better."
     case .crashLoop: "One voter keeps crashing, and later enough others die to make it essential."
-    case .membersDie: "A majority of the original voters dies, one after another."
+    case .membersDie: "Voters die one after another, until a majority has been lost or replaced."
     case .noisyNeighbor: "Other tenants take the CPU of the leader and of another voter."
     case .quiet: "Nothing fails, so every remediation is a loss."
     case .rollingReboot: "An operator restarts one voter after another."
     case .runaway: "The leader's process spins until it is restarted."
-    case .slowDisks: "The disks of a majority slow down one after another, without failing."
+    case .slowDisks: "The disks of voters slow down one after another, without failing."
     case .slowLeader: "The leader's network is slow."
     }
   }
 
+  /// Adds the faults. Most select their victims by role, so that a policy cannot evade them by changing the leader or
+  /// the voters in advance.
   func apply(to cluster: inout ClusterDraft) {
-    let majority = Array(cluster.dice.shuffle(cluster.voters).prefix(cluster.voters.count / 2 + 1))
     let spin = "cpu: \(cluster.dice.roll(93...99))%"
     switch self {
     case .commonCause: cluster.inject("load: {nodes: all, cpu: \(cluster.dice.roll(82...90))%, of: host}")
     case .crashLoop:
-      let loop = "one_of: [{crash: n\(majority[0]), for: \(cluster.dice.roll(1_500...2_500))ms}]"
-      cluster.faults.append("{every: 3s, between: [\(cluster.start)s, \(Suite.seconds - 3)s], \(loop)}")
-      cluster.faults.append(
-        "{at: \(cluster.start + cluster.dice.roll(8...25))s, crash: \(nodeList(majority[1...]))}")
-    case .membersDie:
-      cluster.stagger(majority) { "crash: \($0)" }
-    case .noisyNeighbor: cluster.inject("load: {nodes: \(nodeList(cluster.voters.prefix(2))), \(spin), of: host}")
+      // A repeated fault needs a fixed victim, so it starts at once.
+      let loop = "one_of: [{crash: n\(cluster.voters[1]), for: \(cluster.dice.roll(1_500...2_500))ms}]"
+      cluster.faults.append("{every: 3s, between: [0s, \(Suite.seconds - 3)s], \(loop)}")
+      let at = cluster.dice.roll(8...25)
+      cluster.faults += (1..<cluster.majority).map { _ in "{at: \(at)s, crash: voter}" }
+    case .membersDie: cluster.stagger(Array(repeating: "crash: voter", count: cluster.majority))
+    case .noisyNeighbor:
+      for role in ["leader", "voter"] { cluster.inject("load: {nodes: \(role), \(spin), of: host}") }
     case .quiet: break
     case .rollingReboot:
       let pace = "each: \(cluster.dice.roll(2...6))s, between: \(cluster.dice.roll(500...2_000))ms"
-      cluster.faults.append(
-        "{at: \(cluster.start)s, rolling_restart: {nodes: \(nodeList(cluster.voters)), \(pace)}}")
-    case .runaway: cluster.inject("load: {nodes: \(cluster.leader), \(spin)}")
+      cluster.faults.append("{at: 1s, rolling_restart: {nodes: \(nodeList(cluster.voters)), \(pace)}}")
+    case .runaway: cluster.inject("load: {nodes: leader, \(spin)}")
     case .slowDisks:
+      // The role would select the same voter each time.
       let sync = cluster.dice.roll(120...300)
-      cluster.stagger(majority) { "disk: {nodes: \($0), sync: \(sync)ms}" }
-    case .slowLeader:
-      cluster.inject("latency: {from: \(cluster.leader), to: others, add: \(cluster.dice.roll(50...100))ms}")
+      cluster.stagger(cluster.voters.suffix(cluster.majority).map { "disk: {nodes: n\($0), sync: \(sync)ms}" })
+    case .slowLeader: cluster.inject("latency: {from: leader, to: others, add: \(cluster.dice.roll(50...100))ms}")
     }
   }
 }

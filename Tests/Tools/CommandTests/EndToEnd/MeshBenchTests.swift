@@ -38,6 +38,13 @@ struct MeshBenchTests {
     #expect(try MeshRun(setting, faults, "measures.harm=true").measure("utility_lost") <= 1)
   }
 
+  @Test("The default policy does not restart nodes whose hosts slow down for a few seconds")
+  func shortStalls() throws {
+    let stall = "{load: {nodes: some, cpu: 72%, of: host}, for: 6s}"
+    let run = try MeshRun("faults=[{every: 4s..8s, between: [10s, 50s], one_of: [\(stall)]}]", "measures.harm=true")
+    #expect(try run.measure("utility_lost") <= 1)
+  }
+
   @Test("Failures caused by a second crash are not attributed to an earlier, healed crash")
   func twoCrashes() throws {
     let run = try MeshRun(

@@ -91,8 +91,8 @@ struct ScoreTests {
   @Test(
     "The scenarios of a suite version never change",
     arguments: [
-      ("mesh", "train", 96_946_820), ("mesh", "test", 449_007_763), ("cluster", "train", 624_639_849),
-      ("cluster", "test", 994_641_821),
+      ("mesh", "train", 96_946_820), ("mesh", "test", 449_007_763), ("cluster", "train", 48_991_050),
+      ("cluster", "test", 762_320_825),
     ])
   func version(system: String, set: String, checksum: Int) throws {
     try Tool.within { directory in
