@@ -244,6 +244,7 @@ extension ControlLoop {
     if let service = monitor.reading(of: Series(.service, id)), analysisContext.isFresh(service) {
       let isPending = service.at < since
       evidence.service = isPending ? .pending : service.value >= shared.value.serviceTarget ? .good : .bad
+      evidence.losesMostRequests = service.at > since && service.value < 500_000
     }
     evidence.hasOtherCause = incidents.contains {
       $0.id != incident.id && $0.isDiagnosed && $0.isBeingHandled(at: now) && $0.cause != .recovered

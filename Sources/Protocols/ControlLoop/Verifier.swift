@@ -20,6 +20,8 @@ struct IncidentEvidence {
   /// Whether a sample taken after the last action shows that the CPU is no longer saturated.
   var hasIdleCPU = false
   var service = Service.unmeasured
+  /// Whether a sample taken after the last action shows that the node serves less than half of its requests.
+  var losesMostRequests = false
   /// Whether the node's poor service level may be explained by a different incident that is still being handled.
   var hasOtherCause = false
 
@@ -66,10 +68,10 @@ extension Incident {
       let staysContained = remedy?.isWorkaround == true ? !evidence.isServiceBad : context.isOutOfService
       return staysContained ? .wait : .escalate
     case .verifying(let since):
-      // Throttling takes effect at once, so the next sample shows whether it is enough. If a restart would come next,
-      // the loop still waits, because a short stall would be over before the node is back.
-      let mayRestart = cause == .runaway && !settings.defersRestart(against: cause)
-      let isOver = now - since >= settings.remedyTimeout || remedy == .throttle && shedsLoad && !mayRestart
+      // Throttling takes effect at once, so the next sample shows whether it is enough. A runaway load may be a short
+      // stall, though. That is never worth a restart, and worth a failover only if most requests are lost.
+      let mayBeStall = cause == .runaway && !(settings.defersRestart(against: cause) && evidence.losesMostRequests)
+      let isOver = now - since >= settings.remedyTimeout || remedy == .throttle && shedsLoad && !mayBeStall
       if isMitigated(evidence, context, isOver: isOver) { return .contain }
       return isOver && hasFailed(evidence) ? .escalate : .wait
     }

@@ -38,10 +38,12 @@ struct MeshBenchTests {
     #expect(try MeshRun(setting, faults, "measures.harm=true").measure("utility_lost") <= 1)
   }
 
-  @Test("The default policy does not restart nodes whose hosts slow down for a few seconds")
-  func shortStalls() throws {
+  @Test("The default policy keeps nodes whose hosts slow down for a few seconds", arguments: ["0s", "10s"])
+  func shortStalls(reconnect: String) throws {
     let stall = "{load: {nodes: some, cpu: 72%, of: host}, for: 6s}"
-    let run = try MeshRun("faults=[{every: 4s..8s, between: [10s, 50s], one_of: [\(stall)]}]", "measures.harm=true")
+    let run = try MeshRun(
+      "faults=[{every: 4s..8s, between: [10s, 50s], one_of: [\(stall)]}]", "measures.harm=true",
+      ".reconnect=\(reconnect)")
     #expect(try run.measure("utility_lost") <= 1)
   }
 
