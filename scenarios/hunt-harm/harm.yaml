@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-harm
-description: Random traffic with retries under random faults. Searches for runs in which the default control loop scores more than one utility point below no loop; about 1 % of runs do.
+description: Random traffic with retries under random faults. Searches for runs in which the default control loop scores more than one utility point below no loop; less than 1 % of runs do.
 duration: 100s
 cluster:
   nodes: 10
