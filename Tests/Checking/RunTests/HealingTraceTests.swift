@@ -53,6 +53,10 @@ struct HealingTraceTests {
     )
     .perform()
     let spans = result.recording.traces.spans.filter { $0.key.type == .incident }
-    #expect(spans.count > 10 && spans.count == result.incidents.count && spans.allSatisfy { $0.status == .ok })
+    #expect(spans.count > 10 && spans.count == result.incidents.count)
+    // The partitioned node supervises itself for a while, and withdraws its incidents when it is back.
+    let closed = result.incidents.count { $0.end == "closed" }
+    #expect(closed > 10 && spans.count { $0.status == .ok } == closed)
+    #expect(spans.allSatisfy { $0.status == .ok || $0.status == .unset })
   }
 }
