@@ -55,3 +55,16 @@ def test_an_unexpected_skip_fails_in_ci(tmp_path, line, ci, outcome):
     command = [sys.executable, "-m", "pytest", "-c", ROOT / "Tests/pytest.ini", "--rootdir", tmp_path, tmp_path]
     result = subprocess.run(command, env=os.environ | {"FAULTLINE_CI": ci}, capture_output=True, text=True)
     assert outcome in result.stdout and (result.returncode == 0) == (outcome == "1 skipped"), result.stdout
+
+
+def test_a_failed_step_ends_only_its_own_nightly_part():
+    script = """
+        source .ci/prepare
+        broken() { step "First" false; step "Skipped" true; }
+        sound() { step "Last" true; }
+        run_parts broken sound"""
+    done = subprocess.run(["bash", "-c", script, ROOT / ".ci/nightly"], cwd=ROOT, capture_output=True, text=True)
+    assert done.returncode == 1
+    assert "== Skipped" not in done.stdout
+    assert "== Last" in done.stdout
+    assert done.stdout.endswith("FAILED with exit code 1 in step: parts broken\n")

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Compares `faultline hunt` with the handwritten scenarios in scenarios/hunt on the Raft mutants.
 
-`combine DIRECTORY` applies all mutants to one copy of the package, so that one build is enough. The environment
-variable DEFECT then selects a mutant.
+`combine DIRECTORY` applies the mutants of Raft and of the control loop to one copy of the package, so that one build
+is enough. The environment variable DEFECT then selects a mutant.
 `measure PROGRAM` prints how many runs each approach needs to find each mutant.
-With --healing, both steps use the mutants of the control loop, and `measure` hunts in scenarios/healing.
+With --healing, it hunts for the mutants of the control loop in scenarios/healing.
 """
 
 import argparse
@@ -22,6 +22,8 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 MUTANTS = ROOT / "Tests/Mutants"
+RAFT_PATCHES = sorted(MUTANTS.glob("D*.patch"))
+HEALING_PATCHES = sorted(MUTANTS.glob("healing/*.patch"))
 # For each mutant, [detections, seeds] per handwritten scenario, as measured by `faultline-lab mutants --seeds 300`.
 DETECTIONS = json.loads((ROOT / "scripts/mutants/detections.json").read_text())
 HEALING_HUNTS = sorted(ROOT.glob("scenarios/healing/hunt-*.yaml"))
@@ -79,19 +81,16 @@ def combined(text, variants):
     return result
 
 
-def combine(directory, module):
+def combine(directory):
     directory.mkdir(parents=True, exist_ok=True)
     subprocess.run(["cp", "-a", "Package.swift", "Sources", "Tests", "faultline", directory], cwd=ROOT, check=True)
     variants = collections.defaultdict(dict)
-    for patch in patches:
+    for patch in RAFT_PATCHES + HEALING_PATCHES:
         for path, text in patched_files(patch).items():
             variants[path][patch.stem] = text
     for path, texts in variants.items():
-        (directory / path).write_text(
-            f"import Faultline{module}\n" * (f"Protocols/{module}/" not in path)
-            + combined((ROOT / path).read_text(), texts)
-        )
-    (directory / f"Sources/Protocols/{module}/PlantedDefect.swift").write_text(SELECTOR)
+        (directory / path).write_text("import FaultlinePrimitives\n" + combined((ROOT / path).read_text(), texts))
+    (directory / "Sources/Base/Primitives/PlantedDefect.swift").write_text(SELECTOR)
 
 
 def hunt(defect, seed, runs, scenario=MUTANTS / "hunt.yaml"):
@@ -175,8 +174,8 @@ parser.add_argument("--runs", type=int, default=300, help="maximum number of run
 parser.add_argument("--hunts", type=int, default=5, help="number of hunts per mutant; the median is reported")
 parser.add_argument("--jobs", type=int, default=os.cpu_count())
 arguments = parser.parse_intermixed_args()
-patches = sorted(MUTANTS.glob("healing/*.patch" if arguments.healing else "D*.patch"))
+patches = HEALING_PATCHES if arguments.healing else RAFT_PATCHES
 if arguments.step == "combine":
-    combine(arguments.path, "Healing" if arguments.healing else "Raft")
+    combine(arguments.path)
 else:
     (measure_healing if arguments.healing else measure)(arguments.defects or [patch.stem for patch in patches])
