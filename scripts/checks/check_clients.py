@@ -21,6 +21,7 @@ MODELS = {
     "counter": "linearizable",
 }
 WORKLOADS = [*MODELS, "long-fork", "bank", "set-full", "unique-ids", "queue", "kafka", "lock", "fenced-lock"]
+OUTCOME_SEEDS = range(1, 6)
 
 
 def run(client, **settings):
@@ -58,7 +59,19 @@ def own_scenario(client):
 
 
 def outcomes(client):
-    """Checks reported outcomes: a write that is reported as failed but took effect violates linearizability."""
+    """Tries one seed after another, because not every run reads a write whose outcome is unknown."""
+    results = (outcomes_with_seed(client, seed) for seed in OUTCOME_SEEDS)
+    return next(
+        (result for result in results if result is not None),
+        "inconclusive: expected a failed write, and a write with an unknown outcome that took effect",
+    )
+
+
+def outcomes_with_seed(client, seed):
+    """Checks reported outcomes: a write that is reported as failed but took effect violates linearizability.
+
+    Returns None if the run passes without both kinds of outcome.
+    """
     faults = [
         "{at: 1s, for: 5s, link: {from: [n1, n2, n3], to: clients, loss: 10%}}",
         "{at: 7s, for: 1500ms, crash: [n1, n2, n3]}",
@@ -67,7 +80,12 @@ def outcomes(client):
         faults = [fault.replace("[n1, n2, n3]", "n1") for fault in faults]
     workload = "{type: register, keys: 8, clients: 3, think: 20ms}"
     status, summary, history = run(
-        client, duration="20s", workload=workload, faults=f"[{', '.join(faults)}]", expect="[safety, linearizable]"
+        client,
+        seed=seed,
+        duration="20s",
+        workload=workload,
+        faults=f"[{', '.join(faults)}]",
+        expect="[safety, linearizable]",
     )
     written = {
         event["operation"]: event["value"]
@@ -79,10 +97,7 @@ def outcomes(client):
         (event["type"], written[event["operation"]] in read) for event in history if event["operation"] in written
     ]
     if ("info", True) not in ends or ("fail", False) not in ends:
-        return (
-            problems(status, summary)
-            or "inconclusive: expected a failed write, and a write with an unknown outcome that took effect"
-        )
+        return problems(status, summary) or None
     return problems(status, summary)
 
 
