@@ -14,7 +14,7 @@ package struct FuzzJob: Codable, Sendable {
     case mutation(Corpus.Entry)
     /// A schedule of an earlier version of the program.
     case replay(StoredTrial)
-    case nearby(StoredTrial)
+    case nearby(StoredTrial, widensTriggers: Bool)
     case survey(SurveyRun)
   }
 
@@ -54,7 +54,7 @@ package struct FuzzJob: Codable, Sendable {
 
   /// Returns a job whose schedule is close to `trial`. Each `index` gives another schedule.
   package static func nearby(_ trial: StoredTrial, index: Int, budget: UInt64) -> FuzzJob {
-    var job = FuzzJob(number: 0, point: 0, .nearby(trial), seed: UInt64(index))
+    var job = FuzzJob(number: 0, point: 0, .nearby(trial, widensTriggers: false), seed: UInt64(index))
     job.budget = budget
     return job
   }
@@ -85,8 +85,10 @@ package struct FuzzJob: Codable, Sendable {
     case .healing(let pattern): trial = build { HealingFaults($0).add(pattern, isLong: point.isReal) }
     case .replay(let stored): trial = point.fitted(try stored.trial(at: point))
     case .survey(let run): trial = try run.trial.trial(at: point)
-    case .nearby(let stored):
-      trial = NearbyMutator(point: point, draws: draws).variation(of: try stored.trial(at: point))
+    case .nearby(let stored, let widensTriggers):
+      let mutator = NearbyMutator(point: point, draws: draws)
+      let original = try stored.trial(at: point)
+      trial = mutator.variation(of: widensTriggers ? mutator.wideningFileTriggers(of: original) : original)
     case .mutation(let entry):
       let parent = try entry.trial.trial(at: point)
       // The baseline run has no environment. It gets one, because other runs reach the same sites.

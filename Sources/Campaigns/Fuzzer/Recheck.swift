@@ -2,6 +2,8 @@
 package struct Recheck: Sendable {
   /// How many times the required number of runs may be tried. Other runs are inconclusive, or end at other findings.
   private static let maxAttemptsPerPass = 3
+  /// If no fault has an effect in this many runs, the program no longer makes the calls that triggered the faults.
+  private static let runsToTestTriggers = 5
 
   package let id: String
   /// The schedules that failed before, each with the index of its sweep point.
@@ -10,6 +12,7 @@ package struct Recheck: Sendable {
   package let required: Int
   private var started = 0
   private var finished = 0
+  private var triggersFire = false
   package private(set) var passes = 0
   package private(set) var isReproduced = false
 
@@ -29,9 +32,10 @@ package struct Recheck: Sendable {
 
   mutating func job(_ number: Int) -> FuzzJob {
     let (point, trial) = schedules[started % schedules.count]
-    var job = FuzzJob(
-      number: number, point: point, started < schedules.count ? .replay(trial) : .nearby(trial),
-      seed: UInt64(number))
+    let widensTriggers = finished >= Self.runsToTestTriggers && !triggersFire
+    let recipe: FuzzJob.Recipe =
+      started < schedules.count ? .replay(trial) : .nearby(trial, widensTriggers: widensTriggers)
+    var job = FuzzJob(number: number, point: point, recipe, seed: UInt64(number))
     job.recheck = id
     started += 1
     return job
@@ -43,6 +47,7 @@ package struct Recheck: Sendable {
     guard record.recheck == id else { return }
     finished += 1
     started = max(started, finished)
+    if finished <= Self.runsToTestTriggers, record.hadFault { triggersFire = true }
     // A run with another finding is evidence too, if all of its checks were made.
     let needsFaults = schedules.contains { !$0.trial.faults.isEmpty }
     if record.isChecked, record.hadFault || !needsFaults, !record.shows(id) { passes += 1 }

@@ -40,6 +40,32 @@ struct NearbyMutator {
     return point.fitted(trial)
   }
 
+  /// Returns the trial with triggers that match any file, and half of the time any change to a file. A fix often
+  /// removes the call that triggered the fault, as when a program writes a temporary file instead of the file itself.
+  func wideningFileTriggers(of original: HuntTrial) -> HuntTrial {
+    var trial = original
+    for index in trial.faults.indices { trial.faults[index].trigger = trial.faults[index].trigger.map(widened) }
+    return trial
+  }
+
+  private func widened(_ original: FaultTrigger) -> FaultTrigger {
+    let changes = FaultTrigger.Call.changes
+    var trigger = original
+    switch original.event {
+    case .before(let calls) where calls.allSatisfy(changes.contains): trigger.event = .before(changes)
+    case .after(let calls) where calls.allSatisfy(changes.contains): trigger.event = .after(changes)
+    // Nothing tells which function or log line has replaced the old one.
+    default: return original
+    }
+    trigger.path = nil
+    if draws.one(of: [true, false]) {
+      trigger.event = original.event
+    } else {
+      trigger.nth += draws.below(changes.count)
+    }
+    return trigger
+  }
+
   private func varied(_ original: ScheduledFault) -> ScheduledFault {
     // Custom actions keep their configured parameters, because the program need not tolerate others.
     guard point.action(of: original) == nil, draws.happens(.nearbyParameters) else { return original }

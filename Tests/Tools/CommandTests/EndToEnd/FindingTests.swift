@@ -15,8 +15,8 @@ private final class Project {
 
   func build(_ macros: String...) throws { try build(macros) }
 
-  func build(_ macros: [String]) throws {
-    let arguments = ["-w", "-o", "store", "\(Tool.root)/Tests/Findings/log.c"] + macros.map { "-D\($0)" }
+  func build(_ macros: [String], from source: String = "log.c") throws {
+    let arguments = ["-w", "-o", "store", "\(Tool.root)/Tests/Findings/\(source)"] + macros.map { "-D\($0)" }
     try #require(try Tool.run(arguments, in: directory, program: "/usr/bin/cc").status == 0)
   }
 
@@ -84,6 +84,23 @@ struct FindingTests {
       """, to: "findings.yaml")
     try project.build()
     #expect(try project.hunt(runs: 1) == (0, ["lost-write": "fixed"]))
+  }
+
+  @Test(
+    "If the program no longer changes the file that triggered a finding, a recheck tells a fix from a renamed file",
+    arguments: [([], "fixed"), (["IN_PLACE"], "open")])
+  func triggerOnFormerFile(macros: [String], state: String) throws {
+    let project = try Project()
+    let id = "exit-1-snapshot-is-truncated"
+    let fault =
+      "{id: 1, at: 500ms, when: {nodes: [n1], after: truncate, path: former, within: 1s}, for: 30ms, crash: n1}"
+    try project.write(
+      """
+      findings:
+        - {id: \(id), scenario: store, status: open, nearby: {runs: 12, failures: 12}, schedule: {faults: ["\(fault)"], durable_start: true}}
+      """, to: "findings.yaml")
+    try project.build(macros, from: "snapshot.c")
+    #expect(try project.hunt(runs: 1).states == [id: state])
   }
 
   @Test("The findings file alone keeps a finding open after a rebuild, and so does the finding's scenario")
