@@ -29,7 +29,9 @@ KNOWN = {
     "io_uring_queue_init|create_uring": "a node rejects io_uring",
     "(?i)ethtool": "eth0 does not support ethtool",
     "XFS filesystem": "a node's disk is ext4, and the native one is tmpfs",
-    r"QuorumCnxManager - (Interrupted while waiting|Connection broken)": "two servers connect to each other, and close one connection",
+    r"QuorumCnxManager - (Interrupted while waiting|Connection broken|Send worker leaving|Interrupting SendWorker)": (
+        "two servers connect to each other, and close one connection"
+    ),
 }
 
 # A script that builds a node's root file system and starts the node. Its arguments are an empty directory next to
