@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
-"""Prints the table in results/isolation.md. Usage: isolation.py FAULTLINE [DATABASE...]
+"""Prints the table in results/isolation.md. Usage: isolation.py FAULTLINE [ROW...]
 
 For each database and isolation level, runs seeds until every permitted anomaly has occurred, and shrinks one run
-per anomaly. Exits with 1 if an anomaly does not occur within ten CPU seconds or does not shrink to four
-transactions, or if the level's consistency model is violated.
+per anomaly. Exits with 1 if an anomaly does not occur within five seeds or does not shrink to four transactions,
+or if the level's consistency model is violated. A row is a database, or a database and a level, as in
+'postgres serializable'.
 """
 
 import concurrent.futures
 import json
+import math
 import pathlib
 import re
 import subprocess
@@ -15,7 +17,7 @@ import sys
 import tempfile
 import time
 
-FAULTLINE = sys.argv[1]
+FAULTLINE, ROWS = sys.argv[1], set(sys.argv[2:])
 SCENARIOS = pathlib.Path(__file__).resolve().parents[1] / "scenarios/servers/workloads"
 WEAK = ["lost-update", "internal", "G-single-item", "G-nonadjacent-item", "G2-item"]
 COLUMNS = ["G0", "G1a", "G1b", "G1c"] + WEAK
@@ -30,84 +32,85 @@ LEVELS = [
     ("mariadb", "repeatable read", "strong-read-committed", WEAK),
     ("mariadb", "serializable", "strict-serializable", []),
 ]
-SECONDS, TRANSACTIONS, SEEDS = 10, 4, 12
+MIN_SEEDS, SEEDS_TO_FIND, MAX_SEEDS = 3, 5, 12
+MAX_TRANSACTIONS = 4
+# The time limit of a shrink, as a multiple of the run's time. A fixed limit would fail on a slow machine.
+SHRINK_TIME_IN_RUNS = 7
 
 
 def faultline(*arguments):
     return subprocess.run([FAULTLINE, *map(str, arguments)], capture_output=True, text=True).stdout
 
 
+def shrunk_size(scenario, anomaly, seconds, out):
+    """Returns the number of transactions that are left after shrinking, or infinity if none was removed."""
+    small = pathlib.Path(out, "small.yaml")
+    expect = f"--set=expect=[{{without: {anomaly}}}]"
+    faultline("shrink", *scenario, expect, "--jobs=1", f"--for={math.ceil(seconds)}s", "--out", small)
+    only = re.search(r"only: \[(.*?)\]", small.read_text(), re.DOTALL)
+    return len(only[1].split(",")) if only else math.inf
+
+
 def row(database, level, model, permitted):
+    """Returns whether the level behaves as expected, and the cells of its row."""
     options = f"cluster.server.client.options={{isolation: {level}, rollback_every: 20}}"
-    scenario = [SCENARIOS / f"{database}.yaml", "--set", options, "--set", "workload.rate=300/s"]
     # All nodes of a run share one CPU and never sleep, so wall-clock time is an upper bound on CPU time.
-    seconds = 0
-    seen = {}
-    sizes = {}
+    total_seconds = 0
+    first_seeds, first_seconds = {}, {}
+    sizes = dict.fromkeys(permitted, math.inf)
     satisfies_model = True
     with tempfile.TemporaryDirectory() as out:
-        for seed in range(1, SEEDS + 1):
-            if seed > 3 and all(sizes.get(name, 99) <= TRANSACTIONS for name in permitted):
+        for seed in range(1, MAX_SEEDS + 1):
+            if seed > MIN_SEEDS and all(size <= MAX_TRANSACTIONS for size in sizes.values()):
                 break
+            scenario = [
+                SCENARIOS / f"{database}.yaml",
+                "--set",
+                options,
+                "--set=workload.rate=300/s",
+                "--seed",
+                seed,
+            ]
             start = time.monotonic()
-            faultline("run", *scenario, "--seed", seed, "--out", f"{out}/{seed}", "--no-report", "--no-gzip")
-            seconds += time.monotonic() - start
+            faultline("run", *scenario, "--out", f"{out}/{seed}", "--no-report", "--no-gzip")
+            seconds = time.monotonic() - start
+            total_seconds += seconds
             history = next(pathlib.Path(out).glob(f"{seed}/*/*/history.jsonl"))
-            lines = faultline(
-                "check", history, "--format", "json", "--guarantee", f"{model},serializable"
-            ).splitlines()
-            own, strongest = map(json.loads, lines)
+            checks = faultline("check", history, "--format=json", f"--guarantee={model},serializable")
+            own, strongest = map(json.loads, checks.splitlines())
             satisfies_model &= own["verdict"] == "held"
             for name in (proof["name"] for proof in strongest["anomalies"]):
-                seen.setdefault(name, seconds)
-                if name not in permitted or sizes.get(name, 99) <= TRANSACTIONS:
-                    continue
-                small = pathlib.Path(out, "small.yaml")
-                expect = f"expect=[{{without: {name}}}]"
-                faultline(
-                    "shrink",
-                    *scenario,
-                    "--seed",
-                    seed,
-                    "--set",
-                    expect,
-                    "--jobs",
-                    1,
-                    "--for",
-                    "10s",
-                    "--out",
-                    small,
-                )
-                if only := re.search(r"only: \[(.*?)\]", small.read_text(), re.DOTALL):
-                    sizes[name] = min(sizes.get(name, 9999), len(only[1].split(",")))
-    cells = [
-        f"{seen[name]:.1f} s, {sizes.get(name, '?')}" if name in seen else "**missed**" if name in permitted else ""
-        for name in COLUMNS
-    ]
-    is_expected = satisfies_model and all(
-        seen.get(name, 99) <= SECONDS and sizes.get(name, 99) <= TRANSACTIONS
-        if name in permitted
-        else name not in seen
-        for name in COLUMNS
-    )
-    return is_expected, "| " + " | ".join(
-        [database, level, model if satisfies_model else f"**not** {model}"] + cells
-    ) + " |"
+                first_seeds.setdefault(name, seed)
+                first_seconds.setdefault(name, total_seconds)
+                if name in permitted and sizes[name] > MAX_TRANSACTIONS:
+                    sizes[name] = min(sizes[name], shrunk_size(scenario, name, seconds * SHRINK_TIME_IN_RUNS, out))
+
+    def cell(name):
+        if name not in first_seeds:
+            return "**missed**" if name in permitted else ""
+        if name not in permitted:
+            return f"**forbidden**, in seed {first_seeds[name]}"
+        if first_seeds[name] > SEEDS_TO_FIND:
+            return f"**late**, in seed {first_seeds[name]}"
+        size = sizes[name] if sizes[name] <= MAX_TRANSACTIONS else "**not shrunk**"
+        return f"{first_seconds[name]:.1f} s, {size}"
+
+    cells = [database, level, model if satisfies_model else f"**not** {model}", *map(cell, COLUMNS)]
+    return not any("**" in text for text in cells), cells
 
 
-print(
-    "| "
-    + " | ".join(["database", "level", "model satisfied"] + COLUMNS)
-    + " |\n"
-    + "|---" * (3 + len(COLUMNS))
-    + "|",
-    flush=True,
-)
+def print_row(cells):
+    print(f"| {' | '.join(cells)} |", flush=True)
+
+
+levels = [each for each in LEVELS if not ROWS or {each[0], f"{each[0]} {each[1]}"} & ROWS]
+if not levels:
+    sys.exit(f"error: found {min(ROWS)}; expected a database, or a database and a level")
+print_row(["database", "level", "model satisfied", *COLUMNS])
+print("|---" * (3 + len(COLUMNS)) + "|", flush=True)
 status = 0
 with concurrent.futures.ThreadPoolExecutor(2) as pool:
-    for is_expected, line in pool.map(
-        lambda each: row(*each), [each for each in LEVELS if each[0] in sys.argv[2:] or not sys.argv[2:]]
-    ):
-        print(line, flush=True)
+    for is_expected, cells in pool.map(lambda each: row(*each), levels):
+        print_row(cells)
         status |= not is_expected
 sys.exit(status)
