@@ -11,7 +11,7 @@ if [ $# = 0 ]; then
 fi
 export FAULTLINE_TESTS=all
 mkdir -p .build/tested
-rsync --recursive --links --checksum --delete Package.swift Sources Tests .build/tested
+rsync --recursive --links --checksum --delete Package.swift Sources Tests scenarios .build/tested
 cd .build/tested
 
 field() { sed -n "s/^$1: //p" "$patches/$2.patch"; }
