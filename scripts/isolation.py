@@ -103,9 +103,13 @@ def print_row(cells):
     print(f"| {' | '.join(cells)} |", flush=True)
 
 
-levels = [each for each in LEVELS if not ROWS or {each[0], f"{each[0]} {each[1]}"} & ROWS]
-if not levels:
-    sys.exit(f"error: found {min(ROWS)}; expected a database, or a database and a level")
+def names(level):
+    return {level[0], f"{level[0]} {level[1]}"}
+
+
+if unknown := ROWS.difference(*map(names, LEVELS)):
+    sys.exit(f"error: found {min(unknown)}; expected a database, or a database and a level")
+levels = [level for level in LEVELS if not ROWS or names(level) & ROWS]
 print_row(["database", "level", "model satisfied", *COLUMNS])
 print("|---" * (3 + len(COLUMNS)) + "|", flush=True)
 status = 0
