@@ -46,6 +46,7 @@ struct CommitBenchmark: BenchmarkGroup {
 
   /// Measures the peak memory of a run with three million commits.
   private func memory() throws -> Benchmark {
+    try ProcessClock.resetPeakMemory()
     let cost = try run(clients: 8, inFlight: 8, checked: true, seconds: 190)
     guard cost.commits >= 3_000_000 else {
       throw ReferenceError(message: "commits/memory: \(Int(cost.commits)) commits; expected three million")

@@ -9,6 +9,7 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
 
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
     let count = row == "linearizability/100k" ? 100_000 : 1_000_000
+    try ProcessClock.resetPeakMemory()
     let history = Self.history(count)
     var costs: [Double] = []
     for _ in 0..<(count > 100_000 ? min(3, options.runs) : options.runs) {

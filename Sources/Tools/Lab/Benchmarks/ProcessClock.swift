@@ -10,7 +10,12 @@ enum ProcessClock {
     return Double(now() - before)
   }
 
-  /// The peak memory of this process, in bytes.
+  /// Makes `peakMemory` forget earlier benchmarks. See `clear_refs` in proc(5).
+  static func resetPeakMemory() throws {
+    try "5".write(toFile: "/proc/self/clear_refs", atomically: false, encoding: .utf8)
+  }
+
+  /// The peak memory of this process since `resetPeakMemory`, in bytes.
   static var peakMemory: Int {
     var usage = rusage()
     getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
