@@ -13,6 +13,10 @@ package struct PolicyCommand: Hashable, Sendable {
   package var hasFeedback = false
   /// Whether some processes are replayed alone after the run, to check that they used only their own requests.
   package var isVerified = false
+  /// Whether each process runs in a `PolicySandbox`.
+  package var isSandboxed = false
+  /// The absolute paths of the directories that are empty in the sandbox.
+  package var hiddenDirectories: [String] = []
 
   package static let keys = Section(
     "An external program that acts as the healing policy. It writes one line per JSON request.", PolicyCommand()
@@ -33,6 +37,19 @@ package struct PolicyCommand: Hashable, Sendable {
       "verify", \.isVerified, .flag,
       "Whether to replay some processes after the run, and fail if their responses depend on more than their requests."
     ).written { $0.isVerified }
+    Key(
+      "sandbox", \.isSandboxed, .flag,
+      "Whether each process is isolated: it has no network, and can write only to its own `$TMPDIR`. Needs bubblewrap."
+    ).written { $0.isSandboxed }
+    Key("hide", \.hiddenDirectories, .directories, "The directories that are empty in the sandbox.")
+      .written { !$0.hiddenDirectories.isEmpty }
+  } check: { command, fields throws(ScenarioError) in
+    if !command.isSandboxed, let hide = fields.optional("hide") {
+      throw hide.keyError("the policy has no sandbox; expected 'sandbox: true'")
+    }
+    if command.isSandboxed, let reason = PolicySandbox.unavailableReason, let sandbox = fields.optional("sandbox") {
+      throw sandbox.error("this host cannot run the sandbox: \(reason)")
+    }
   }
 }
 
@@ -64,6 +81,17 @@ package struct ScoreReferences: Sendable {
     self.policyKey = policyKey
     self.included = included
   }
+}
+
+extension Format<[String]> {
+  fileprivate static let directories = Format(
+    read: { field throws(ScenarioError) in
+      try field.list("a list of directories").map { element throws(ScenarioError) in
+        absolutePath(try element.text("a directory"), in: field.value.location.directory)
+      }
+    },
+    write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
+    schema: ["type": "array", "items": ["type": "string"]])
 }
 
 extension Format<[Policy.Phase]> {

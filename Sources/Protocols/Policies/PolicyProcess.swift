@@ -18,7 +18,10 @@ final class PolicyProcess {
     signal(SIGPIPE, SIG_IGN)
     do {
       let environment = ["PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"]
-      child = try ChildProcess(command.words, errors: .copied, environment: environment)
+      let words =
+        command.isSandboxed
+        ? PolicySandbox.command(command.words, hiding: command.hiddenDirectories) : command.words
+      child = try ChildProcess(words, errors: .copied, environment: environment)
     } catch {
       throw PolicyError("could not be started: \(error)")
     }

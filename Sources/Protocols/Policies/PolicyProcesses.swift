@@ -45,7 +45,9 @@ package final class PolicyProcesses: @unchecked Sendable {
     self.command = command
   }
 
-  deinit {
+  deinit { endAll() }
+
+  private func endAll() {
     // Closes standard input first, so that a learning policy can save its state.
     for child in children { child.closeInput() }
     let patience = command.isVerified ? Self.exitTimeWhenVerified : command.timeout
@@ -57,6 +59,9 @@ package final class PolicyProcesses: @unchecked Sendable {
     }
     watchdog?.end()
     for child in children { child.end() }
+    children = []
+    watchdog = nil
+    next = nil
   }
 
   /// Starts the first process ahead of its first call.
@@ -115,6 +120,8 @@ package final class PolicyProcesses: @unchecked Sendable {
     let isUnused = transcripts.isEmpty
     do {
       if isUnused { try start().checkReadsInput() }
+      // A process that is still alive could pass on what it saw to a replay, for example through file locks.
+      if command.isVerified { endAll() }
       for transcript in unusualTranscripts { try verify(transcript) }
       return nil
     } catch {

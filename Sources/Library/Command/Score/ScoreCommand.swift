@@ -48,6 +48,9 @@ struct ScoreCommand: ParsableCommand {
         + "once for all commands, or once for each.", valueName: "phases"))
   var replaces: [String] = []
 
+  @Flag(help: "Let each --command write files and use the network. The report is marked accordingly.")
+  var noSandbox = false
+
   @OptionGroup var suite: SuiteOptions
 
   @Option(
@@ -77,6 +80,8 @@ struct ScoreCommand: ParsableCommand {
 
   private static let quickSeeds: ClosedRange<UInt64> = 1...2
   private static let fileSeeds: ClosedRange<UInt64> = 1...8
+  private static let sandboxHint =
+    "The program has no network, and can write only to $TMPDIR, unless you pass --no-sandbox.\n"
 
   func validate() throws {
     try Jobs.check(jobs)
@@ -114,9 +119,11 @@ struct ScoreCommand: ParsableCommand {
     }
     if let report { try OutputFile.prepare(report, createsDirectory: false) }
     Interruption.listen()
-    let (plan, results) = try run(inputs)
+    let isSandboxed = usesSandbox()
+    let (plan, results) = try run(inputs, isSandboxed: isSandboxed)
     let scores = try Scores(results, policies: plan.policies, cases: plan.cases)
-    let tables = ScoreTables(scores, title: "\(title), seeds \(seeds.lowerBound)..\(seeds.upperBound)")
+    let caveat = isSandboxed || command.isEmpty ? "" : ", without a sandbox"
+    let tables = ScoreTables(scores, title: "\(title), seeds \(seeds.lowerBound)..\(seeds.upperBound)\(caveat)")
     try OutputFile.write(ScorePage(tables).bytes, to: out + "/score.html")
     try OutputFile.write(scores.csv, to: out + "/runs.csv")
     if let report {
@@ -135,25 +142,37 @@ struct ScoreCommand: ParsableCommand {
     return ("custom scenarios", files.map { ScorePlan.Input(file: $0, family: $0.scenario.name, seeds: seeds) })
   }
 
+  /// Returns whether the programs run in a sandbox, and warns if the host prevents that.
+  private func usesSandbox() -> Bool {
+    guard !command.isEmpty, !noSandbox else { return false }
+    guard let reason = PolicySandbox.unavailableReason else { return true }
+    Terminal.log("warning: the programs run without a sandbox, so they could cheat: \(reason.sanitized)\n")
+    return false
+  }
+
   /// Runs all policies. Starts over without the verification of a program that turns out to be nondeterministic.
-  private func run(_ inputs: [ScorePlan.Input]) throws -> (ScorePlan, ResultSet) {
+  private func run(_ inputs: [ScorePlan.Input], isSandboxed: Bool) throws -> (ScorePlan, ResultSet) {
     let named = !policy.isEmpty ? policy : command.isEmpty ? nil : [Scores.defaultPolicy]
+    // Both directories contain the faults of each scenario.
+    let hiddenDirectories = isSandboxed ? [out + "/scenarios", out + "/sweep"] : nil
     var programs = command.indices.map {
       ScorePlan.Program(
-        command: command[$0], replaces: replaces.count > 1 ? replaces[$0] : replaces.first ?? "plan")
+        command: command[$0], replaces: replaces.count > 1 ? replaces[$0] : replaces.first ?? "plan",
+        hiddenDirectories: hiddenDirectories)
     }
     while true {
       let plan = try ScorePlan(inputs, named: named, programs: programs, settings: settings.texts)
       let results = try sweep(plan.grid)
       let summary = try results.summary()
       guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return (plan, results) }
-      guard failure.sentence.contains(PolicyProcesses.nondeterminismReport),
-        let index = programs.firstIndex(where: { $0.isVerified && failure.replay.contains($0.yaml) })
+      let index = programs.firstIndex { failure.replay.contains($0.yaml) }
+      guard let index, programs[index].isVerified, failure.sentence.contains(PolicyProcesses.nondeterminismReport)
       else {
+        let hint = isSandboxed && index != nil ? Self.sandboxHint : ""
         throw CommandError(
           ExitStatus(failure.verdict.exitCode),
-          "there is no score: \(failure.scenario), seed \(failure.seed), \(failure.sentence)\nTo reproduce: \(failure.replay)"
-        )
+          "there is no score: \(failure.scenario), seed \(failure.seed), \(failure.sentence)\n"
+            + "\(hint)To reproduce: \(failure.replay)")
       }
       Terminal.log(
         "warning: '\(programs[index].command.sanitized)' is not deterministic, so its score cannot be reproduced or verified. "

@@ -21,6 +21,8 @@ struct ScorePlan {
   struct Program {
     let command: String
     let replaces: String
+    /// The directories that the program's sandbox hides; nil if it has no sandbox.
+    let hiddenDirectories: [String]?
     /// False for a nondeterministic program, whose processes cannot be replayed.
     var isVerified = true
 
@@ -28,7 +30,11 @@ struct ScorePlan {
 
     var yaml: String {
       let words = command.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.quoted(String($0)) }
-      return "{command: \(CanonicalYAML.list(words)), replaces: [\(replaces)], verify: \(isVerified)}"
+      let sandbox = hiddenDirectories.map {
+        ", sandbox: true, hide: " + CanonicalYAML.list($0.map(CanonicalYAML.quoted))
+      }
+      return
+        "{command: \(CanonicalYAML.list(words)), replaces: [\(replaces)], verify: \(isVerified)\(sandbox ?? "")}"
     }
   }
 

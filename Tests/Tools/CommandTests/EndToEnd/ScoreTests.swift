@@ -7,12 +7,12 @@ struct ScoreTests {
   ///
   /// - Parameter body: Python code that sets `actions` for the request `line`.
   private func score(
-    loop body: String, command: String = "python3 loop.py",
+    loop body: String, command: String = "python3 loop.py", options: [String] = [],
     _ check: (Tool.ProcessResult, _ directory: String) throws -> Void
   ) throws {
     try Tool.within { directory in
       let program = """
-        import json, os, random, sys
+        import fcntl, glob, json, os, random, socket, struct, sys
         for text in sys.stdin:
             line = json.loads(text)
             \(body)
@@ -22,7 +22,7 @@ struct ScoreTests {
       try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
       let words = ["score", "small.yaml", "--seeds", "1..2", "--out", "out", "--set", MeshRun.noisyNeighbor]
       try check(
-        try Tool.run(words + ["--replaces", "loop", "--command", command], in: directory), directory)
+        try Tool.run(words + ["--replaces", "loop", "--command", command] + options, in: directory), directory)
     }
   }
 
@@ -60,14 +60,62 @@ struct ScoreTests {
     }
   }
 
-  @Test("A program whose processes share what they see through files gets no score")
+  @Test("A program whose processes share what they see through files gets no score, even without a sandbox")
   func sharedFiles() throws {
     let body = [
       "flag = f'busy-{os.getppid()}'", "busy = line['observation']['foreign_cpu'] > 0.5",
       "busy and open(flag, 'w')", "line['time'] < 3 and os.path.exists(flag) and os.remove(flag)",
       "actions = [{'remedy': 'failover', 'subject': 'n4'}] if line['node'] == 'n1' and os.path.exists(flag) else []",
     ]
-    try score(loop: body.joined(separator: "; ")) { result, _ in
+    try score(loop: body.joined(separator: "; "), options: ["--no-sandbox"]) { result, _ in
+      #expect(
+        result.status == 1 && result.text.contains("information that is not in its requests"), "\(result.text)")
+    }
+  }
+
+  @Test("A score without a sandbox says so")
+  func withoutSandbox() throws {
+    try score(loop: "actions = []; open('log', 'a')", options: ["--no-sandbox"]) { result, _ in
+      #expect(result.status == 0 && result.output.contains("without a sandbox"), "\(result.text)")
+    }
+  }
+
+  private static let hasSandbox: ConditionTrait = .enabled(
+    if: ServerRun.isSupported && FileManager.default.fileExists(atPath: "/usr/bin/bwrap"))
+
+  @Test("A sandboxed program cannot write a file that another process could read", hasSandbox)
+  func readOnly() throws {
+    try score(loop: "actions = []; open('log', 'a')") { result, _ in
+      #expect(result.status == 1 && result.text.contains("Read-only file system"), "\(result.text)")
+      #expect(result.text.contains("--no-sandbox"))
+    }
+  }
+
+  @Test(
+    "A sandboxed program shares no temporary file or port, and sees neither the sweep nor its parent", hasSandbox)
+  func isolation() throws {
+    let firstRequest = [
+      "server = socket.create_server(('127.0.0.1', 47000))", "open(os.environ['TMPDIR'] + '/log', 'x')",
+      "assert os.listdir('out/sweep') == []", "assert glob.glob('/proc/[0-9]*') == ['/proc/1']",
+    ]
+    let body = "actions = []\n    if 'server' not in dir(): " + firstRequest.joined(separator: "; ")
+    try score(loop: body) { result, _ in
+      #expect(result.status == 0 && !result.output.contains("without a sandbox"), "\(result.text)")
+    }
+  }
+
+  @Test("A program whose processes keep a log of the run in file locks gets no score")
+  func sharedLocks() throws {
+    // A locked byte marks a second in which a node was busy. A replay that saw the locks would respond the same.
+    let body = [
+      "own = globals().get('own') or os.open('loop.py', os.O_RDONLY)", "second = int(line['time'])",
+      "lock = lambda kind, byte: struct.pack('hhqqi4x', kind, 0, byte, 1, 0)",
+      "line['observation']['foreign_cpu'] > 0.5 and fcntl.fcntl(own, fcntl.F_OFD_SETLK, lock(fcntl.F_RDLCK, second))",
+      "found = [fcntl.fcntl(own, fcntl.F_OFD_GETLK, lock(fcntl.F_WRLCK, byte))[0] for byte in range(second)]",
+      "actions = [{'remedy': 'throttle'}] if line['node'] == 'n1' and fcntl.F_RDLCK in found else []",
+    ]
+    // The two seeds would see each other's locks if they ran at the same time.
+    try score(loop: body.joined(separator: "; "), options: ["--jobs", "1"]) { result, _ in
       #expect(
         result.status == 1 && result.text.contains("information that is not in its requests"), "\(result.text)")
     }
