@@ -57,8 +57,10 @@ package final class ChildProcess {
   /// - Parameters:
   ///   - command: the path of the executable, followed by its arguments.
   ///   - changes: overrides for the inherited environment; a nil value removes the variable.
+  ///   - isDetached: whether the child has no controlling terminal, and inherits no other file descriptors.
   package init(
-    _ command: [String], errors kind: ErrorDestination = .inherited, environment changes: [String: String?] = [:]
+    _ command: [String], errors kind: ErrorDestination = .inherited, environment changes: [String: String?] = [:],
+    isDetached: Bool = false
   ) throws(StartError) {
     // Spawn one child at a time. Otherwise a child could inherit the write end of another child's pipe, whose
     // reader would then never see EOF.
@@ -84,11 +86,15 @@ package final class ChildProcess {
     case .file(let path): posix_spawn_file_actions_addopen(&actions, 2, path, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
     case .kept, .copied: posix_spawn_file_actions_adddup2(&actions, ends[5], 2)
     }
+    for descriptor in isDetached ? Self.inheritedDescriptors : [] {
+      posix_spawn_file_actions_addclose(&actions, descriptor)
+    }
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
+    let grouping = isDetached ? Self.newSessionFlag : POSIX_SPAWN_SETPGROUP
     // Dispatch threads block signals. Set an empty signal mask so that the child does not inherit theirs.
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK))
+    posix_spawnattr_setflags(&attributes, Int16(grouping | POSIX_SPAWN_SETSIGMASK))
     let variables = ProcessInfo.processInfo.environment.merging(changes.mapValues { $0 ?? "" }) { $1 }
       .filter { changes[$0.key] != .some(nil) }
     let arguments = command.map { strdup($0) } + [nil]
@@ -107,6 +113,12 @@ package final class ChildProcess {
   }
 
   private static let spawnLock = NSLock()
+  /// `POSIX_SPAWN_SETSID`, which Swift does not import. A new session is also a new process group.
+  private static let newSessionFlag: Int32 = 0x80
+  /// The descriptors other than the standard streams that survive `exec`, such as a lock file of the caller's shell.
+  private static let inheritedDescriptors =
+    ((try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? [])
+    .compactMap { Int32($0) }.filter { $0 > STDERR_FILENO && fcntl($0, F_GETFD) == 0 }
 
   deinit { for end in [input, output, errors] { close(end) } }
 

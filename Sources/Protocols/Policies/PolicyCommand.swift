@@ -15,7 +15,7 @@ package struct PolicyCommand: Hashable, Sendable {
   package var isVerified = false
   /// Whether each process runs in a `PolicySandbox`.
   package var isSandboxed = false
-  /// The absolute paths of the directories that are empty in the sandbox.
+  /// The resolved paths of the directories that are empty in the sandbox.
   package var hiddenDirectories: [String] = []
 
   package static let keys = Section(
@@ -84,14 +84,13 @@ package struct ScoreReferences: Sendable {
 }
 
 extension Format<[String]> {
-  fileprivate static let directories = Format(
-    read: { field throws(ScenarioError) in
-      try field.list("a list of directories").map { element throws(ScenarioError) in
-        absolutePath(try element.text("a directory"), in: field.value.location.directory)
-      }
-    },
-    write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
-    schema: ["type": "array", "items": ["type": "string"]])
+  fileprivate static let directories = list("a list of directories") { field throws(ScenarioError) in
+    // A directory may be created later, as `score` does with its results.
+    guard let path = resolvedPath(try field.text("a directory"), in: field.value.location.directory),
+      path.isDirectory || !CommandResolver.exists(path)
+    else { throw field.mismatch(expected: "a directory") }
+    return path
+  }
 }
 
 extension Format<[Policy.Phase]> {

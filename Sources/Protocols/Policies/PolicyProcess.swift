@@ -21,7 +21,7 @@ final class PolicyProcess {
       let words =
         command.isSandboxed
         ? PolicySandbox.command(command.words, hiding: command.hiddenDirectories) : command.words
-      child = try ChildProcess(words, errors: .copied, environment: environment)
+      child = try ChildProcess(words, errors: .copied, environment: environment, isDetached: command.isSandboxed)
     } catch {
       throw PolicyError("could not be started: \(error)")
     }

@@ -1,5 +1,6 @@
 import FaultlineControlLoop
 import FaultlineLanguage
+import FaultlinePrimitives
 import FaultlineSystem
 import Foundation
 
@@ -11,8 +12,10 @@ package final class PolicyProcesses: @unchecked Sendable {
 
   /// The words with which `checkAtEnd` reports a policy that uses host randomness.
   package static let nondeterminismReport = "is not deterministic"
-  /// The number of processes that `verify` replays in each run.
-  private static let verifiedProcesses = 3
+  /// The number of processes that `verify` replays in each run because of their rare responses.
+  private static let unusualProcesses = 3
+  /// The number of further processes that `verify` replays, so that decoys with rare responses protect no others.
+  private static let sampledProcesses = 2
   /// How many replays must agree before a mismatch is attributed to outside information instead of chance.
   private static let confirmingReplays = 10
   /// A verified policy has no state to save, so it gets little time to exit.
@@ -122,20 +125,26 @@ package final class PolicyProcesses: @unchecked Sendable {
       if isUnused { try start().checkReadsInput() }
       // A process that is still alive could pass on what it saw to a replay, for example through file locks.
       if command.isVerified { endAll() }
-      for transcript in unusualTranscripts { try verify(transcript) }
+      for transcript in transcriptsToVerify { try verify(transcript) }
       return nil
     } catch {
       return "The policy \(name) \(isUnused ? "was never called, and " : "")\(error)"
     }
   }
 
-  /// The transcripts with the rarest responses. A process that acts on outside information stands out in this way.
-  private var unusualTranscripts: [Transcript] {
+  /// The transcripts with the rarest responses, and a sample of the others. A process that acts on outside information
+  /// usually has rare responses.
+  private var transcriptsToVerify: [Transcript] {
     let used = transcripts.filter { !$0.isEmpty }
     let responses = used.map { Set($0.map(\.response)) }
     let counts = Dictionary(responses.joined().map { ($0, 1) }, uniquingKeysWith: +)
     let rarities = responses.map { $0.reduce(0) { $0 + used.count / counts[$1, default: 1] } }
-    return used.indices.sorted { rarities[$0] > rarities[$1] }.prefix(Self.verifiedProcesses).map { used[$0] }
+    let ranked = used.indices.sorted { rarities[$0] > rarities[$1] }
+    // The sample is reproducible, but depends on the last requests, which a policy gets too late to adapt.
+    let salt = used.compactMap(\.last).flatMap(\.request.utf8).reduce(0) { avalanche($0 &+ UInt64($1)) }
+    let others = ranked.dropFirst(Self.unusualProcesses)
+      .sorted { avalanche(salt &+ UInt64($0)) < avalanche(salt &+ UInt64($1)) }
+    return (ranked.prefix(Self.unusualProcesses) + others.prefix(Self.sampledProcesses)).map { used[$0] }
   }
 
   private func verify(_ transcript: Transcript) throws(PolicyError) {

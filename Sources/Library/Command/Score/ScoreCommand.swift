@@ -81,7 +81,7 @@ struct ScoreCommand: ParsableCommand {
   private static let quickSeeds: ClosedRange<UInt64> = 1...2
   private static let fileSeeds: ClosedRange<UInt64> = 1...8
   private static let sandboxHint =
-    "The program has no network, and can write only to $TMPDIR, unless you pass --no-sandbox.\n"
+    "Without --no-sandbox, the program has no network, can write only to $TMPDIR, and cannot read the scenarios.\n"
 
   func validate() throws {
     try Jobs.check(jobs)
@@ -165,7 +165,7 @@ struct ScoreCommand: ParsableCommand {
       let results = try sweep(plan.grid)
       let summary = try results.summary()
       guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return (plan, results) }
-      let index = programs.firstIndex { failure.replay.contains($0.yaml) }
+      let index = programs.firstIndex { failure.settings.contains($0.yaml) }
       guard let index, programs[index].isVerified, failure.sentence.contains(PolicyProcesses.nondeterminismReport)
       else {
         let hint = isSandboxed && index != nil ? Self.sandboxHint : ""

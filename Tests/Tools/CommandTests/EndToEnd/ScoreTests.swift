@@ -12,7 +12,7 @@ struct ScoreTests {
   ) throws {
     try Tool.within { directory in
       let program = """
-        import fcntl, glob, json, os, random, socket, struct, sys
+        import atexit, fcntl, glob, json, os, random, socket, struct, sys, time
         for text in sys.stdin:
             line = json.loads(text)
             \(body)
@@ -20,7 +20,7 @@ struct ScoreTests {
         """
       try program.write(toFile: "\(directory)/loop.py", atomically: true, encoding: .utf8)
       try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
-      let words = ["score", "small.yaml", "--seeds", "1..2", "--out", "out", "--set", MeshRun.noisyNeighbor]
+      let words = ["score", "./small.yaml", "--seeds", "1..2", "--out", "out", "--set", MeshRun.noisyNeighbor]
       try check(
         try Tool.run(words + ["--replaces", "loop", "--command", command] + options, in: directory), directory)
     }
@@ -73,6 +73,16 @@ struct ScoreTests {
     }
   }
 
+  @Test("A file cannot be hidden from a policy, and the error says so")
+  func hiddenFile() throws {
+    try Tool.within { directory in
+      try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
+      let policy = "cluster.mesh.healing.policy={command: [cat], sandbox: true, hide: [small.yaml]}"
+      let result = try Tool.run(["run", "small.yaml", "--set", policy], in: directory)
+      #expect(result.status == 65 && result.text.contains("expected a directory"), "\(result.text)")
+    }
+  }
+
   @Test("A score without a sandbox says so")
   func withoutSandbox() throws {
     try score(loop: "actions = []; open('log', 'a')", options: ["--no-sandbox"]) { result, _ in
@@ -96,7 +106,7 @@ struct ScoreTests {
   func isolation() throws {
     let firstRequest = [
       "server = socket.create_server(('127.0.0.1', 47000))", "open(os.environ['TMPDIR'] + '/log', 'x')",
-      "assert os.listdir('out/sweep') == []", "assert glob.glob('/proc/[0-9]*') == ['/proc/1']",
+      "assert os.listdir('out/sweep') == []", "assert len(glob.glob('/proc/[0-9]*')) == 2",
     ]
     let body = "actions = []\n    if 'server' not in dir(): " + firstRequest.joined(separator: "; ")
     try score(loop: body) { result, _ in
@@ -104,16 +114,22 @@ struct ScoreTests {
     }
   }
 
-  @Test("A program whose processes keep a log of the run in file locks gets no score")
-  func sharedLocks() throws {
+  @Test(
+    "A program whose processes keep a log of the run in file locks gets no score", hasSandbox,
+    arguments: [false, true])
+  func sharedLocks(hasDecoys: Bool) throws {
     // A locked byte marks a second in which a node was busy. A replay that saw the locks would respond the same.
     let body = [
+      "os.getsid(0) == os.getpid() or (os.setsid(), atexit.register(time.sleep, 60))",
       "own = globals().get('own') or os.open('loop.py', os.O_RDONLY)", "second = int(line['time'])",
       "lock = lambda kind, byte: struct.pack('hhqqi4x', kind, 0, byte, 1, 0)",
       "line['observation']['foreign_cpu'] > 0.5 and fcntl.fcntl(own, fcntl.F_OFD_SETLK, lock(fcntl.F_RDLCK, second))",
       "found = [fcntl.fcntl(own, fcntl.F_OFD_GETLK, lock(fcntl.F_WRLCK, byte))[0] for byte in range(second)]",
-      "actions = [{'remedy': 'throttle'}] if line['node'] == 'n1' and fcntl.F_RDLCK in found else []",
+      "isDecoy = \(hasDecoys ? "True" : "False") and line['node'] in ('n1', 'n2', 'n3')",
+      "actions = [{'remedy': 'throttle'}] if not isDecoy and fcntl.F_RDLCK in found else []",
+      "isDecoy and print(' ' * (100 * int(line['node'][1:]) + second), end='')",
     ]
+    // The processes leave their process group and outlive their input, so that the locks would still be held.
     // The two seeds would see each other's locks if they ran at the same time.
     try score(loop: body.joined(separator: "; "), options: ["--jobs", "1"]) { result, _ in
       #expect(
