@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineCommandCore
 import FaultlineStrategies
+import FaultlineSystem
 
 /// `faultline sweep`: runs many seeds for every combination of settings, and stores the results in an SQLite file.
 struct SweepCommand: ParsableCommand {
@@ -27,8 +28,10 @@ struct SweepCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Run the seeds from A to B, overriding the scenarios' seeds.", valueName: "A..B"))
   var seeds: SeedRange?
 
-  @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
-  var out: String
+  @Option(
+    help: ArgumentHelp(
+      "Store the results in this directory; by default results/sweeps/<first path's name>.", valueName: "dir"))
+  var out: String?
 
   @OptionGroup var settings: Settings
 
@@ -52,7 +55,8 @@ struct SweepCommand: ParsableCommand {
   func run() throws {
     let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    var options = try campaign.options(in: out, reports: [tables.csv])
+    let name = absolutePath(paths[0], in: "").pathParts.last?.replacing(/\.ya?ml$/, with: "") ?? "all"
+    var options = try campaign.options(in: out ?? "results/sweeps/\(name)", reports: [tables.csv])
     options.workers.timeout = timeout.duration
     options.workers.memory = memory.bytes
     try campaign.sweep(grid, options, retries: retry, tables.selection)

@@ -14,6 +14,14 @@ struct SmokeTests {
     }
   }
 
+  @Test("A sweep without --out stores its results under the name of its file")
+  func defaultDirectory() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(try Tool.run(["sweep", Tool.leaderCrash], in: directory).status == 0)
+      #expect(try Tool.files(in: "\(directory)/results/sweeps/leader-crash")["results.sqlite"] != nil)
+    }
+  }
+
   @Test("A hunt finds that a real program cannot restart", .enabled(if: ServerRun.isSupported))
   func hunt() throws {
     let workspace = try Workspace(
