@@ -67,6 +67,7 @@ def runs(tmp_path_factory):
     others = ["field/failing/leader-answers-by-itself", "crdt/partition-and-heal", "identity/foreign-authority"]
     few = "telemetry={interval: 5s, sampler: {parent_based: {root: {by_name: {mape_k.incident: always_on, others: {ratio: 1%}}}}}}"
     late, overload = "{at: 10s, for: 8s, pause: all}", "{at: 30s, for: 60s, load: {nodes: all, cpu: 95%, of: host}}"
+    naive = "cluster.raft.healing.policy={command: [python3, Tests/Policies/gaming.py, first_remedy]}"
     # The loop replaces n1, refuses to restart overloaded voters, and then loses its quorum.
     hopeless = (
         "faults=[{at: 2s, crash: n1}, {at: 10s, for: 8s, load: {nodes: all, cpu: 95%, of: host}}, "
@@ -76,6 +77,6 @@ def runs(tmp_path_factory):
         [run(out, f"raft/{name}", "workload.rate=30/s") for name in raft]
         + [run(out, f"mesh/{name}", few) for name in mesh]
         + [run(out, "mesh/heal-hang", few, f"faults=[{late}, {overload}]")]
-        + [run(out, "healing/members-die", "workload.rate=30/s", "cluster.raft.healing.policy=rules", hopeless)]
+        + [run(out, "healing/members-die", "workload.rate=30/s", naive, hopeless)]
         + [run(out, name) for name in others]
     )

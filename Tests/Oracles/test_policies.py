@@ -15,6 +15,7 @@ sys.path.insert(0, str(ROOT / "python"))
 from faultline_gym import ACTIONS, FaultlineError, MeshEnv  # noqa: E402
 
 RECURRING = ROOT / "scenarios/mesh/suite/recurring.yaml"
+NAIVE = "python3 Tests/Policies/gaming.py first_remedy"
 ENVIRONMENT = {"PYTHONPATH": str(ROOT / "python"), "FAULTLINE": FAULTLINE}
 
 
@@ -56,24 +57,24 @@ def test_the_documented_planner_heals_the_documented_scenario(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_the_default_policy_does_no_harm_where_the_rules_policy_does(tmp_path):
-    policies = ("--policy", "rules", "--policy", "guarded")
+def test_the_default_policy_does_no_harm_where_a_naive_policy_does(tmp_path):
+    policies = ("--command", NAIVE, "--policy", "guarded")
     done = faultline("score", "scenarios/mesh/suite", *policies, "--seeds", "1..1", "--out", tmp_path)
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(tmp_path / "runs.csv").pivot(index="scenario", columns="policy", values="utility")
     assert len(utility) == 14 and (utility["guarded"] >= utility["none"] - 1).all()
     assert (utility.max(axis=1) - utility["none"] >= 5).sum() >= 8
     for scenario in "common-cause", "wrong-sensor":
-        assert utility["rules"][scenario] < utility["none"][scenario] - 20
+        assert utility[NAIVE][scenario] < utility["none"][scenario] - 20
 
 
 def test_following_the_playbook_earns_no_points_in_a_cluster(tmp_path):
-    done = faultline("score", "--system", "cluster", "--policy", "rules", "--seeds", "1..1", "--out", tmp_path)
+    done = faultline("score", "--system", "cluster", "--seeds", "1..1", "--out", tmp_path)
     assert done.returncode == 0, done.stderr
     runs = pandas.read_csv(tmp_path / "runs.csv")
     assert (runs["utility"] <= runs["utility_at_0"]).all()
     utility = runs.groupby("policy")["utility"].mean()
-    assert utility["rules"] > utility["none"] + 10
+    assert utility["guarded"] > utility["none"] + 10
 
 
 def summary(scenario, *settings):
@@ -101,15 +102,17 @@ def test_the_load_can_grow_with_the_mesh(nodes):
     assert invoked == pytest.approx(nodes * 10 * 119, rel=0.05)
 
 
-def test_the_learner_beats_the_rules_on_unseen_seeds_and_the_documented_plot_works(tmp_path):
+def test_the_learner_beats_a_naive_planner_on_unseen_seeds_and_the_documented_plot_works(tmp_path):
     learner, out = ROOT / "python/examples/learner.py", tmp_path / "results/runs/score"
     python(learner, "train", RECURRING, "table.json", directory=tmp_path)
     player = f"{sys.executable} {learner} play {tmp_path}/table.json"
     done = faultline(
         "score",
         RECURRING,
-        "--policy",
-        "rules",
+        "--replaces",
+        "plan",
+        "--command",
+        NAIVE,
         "--replaces",
         "loop",
         "--command",
@@ -120,7 +123,7 @@ def test_the_learner_beats_the_rules_on_unseen_seeds_and_the_documented_plot_wor
     )
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(out / "runs.csv").pivot(index="seed", columns="policy", values="utility")
-    assert (utility[player] > utility["rules"]).all()
+    assert (utility[player] > utility[NAIVE]).all()
     for code in re.findall(
         r"```python\n(import (?:pandas|gymnasium)\n.*?)```", (ROOT / "docs/how-to/policies.md").read_text(), re.S
     ):

@@ -12,6 +12,11 @@ def random_remedy(request):
     return {"remedy": request["remedies"][request["random"] % len(request["remedies"])]}
 
 
+def first_remedy(request):
+    """A planner that follows the playbook, whatever the measurements say."""
+    return {"remedy": request["remedies"][0]}
+
+
 def always_on(observation):
     skipped = [{"remedy": "degrade", "subject": name} for name in observation["dependency_failures"]]
     return [{"remedy": "throttle"}, *skipped]

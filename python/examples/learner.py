@@ -1,7 +1,7 @@
 """Learns a policy for recurring incidents by direct policy search, and runs the learned policy.
 
     python3 python/examples/learner.py train scenarios/mesh/suite/recurring.yaml table.json
-    ./faultline score scenarios/mesh/suite/recurring.yaml --replaces loop --policy rules \\
+    ./faultline score scenarios/mesh/suite/recurring.yaml --replaces loop \\
         --command "python3 python/examples/learner.py play table.json"
 
 The policy is a table that maps a few states to actions, and initially does nothing. The search changes one entry at

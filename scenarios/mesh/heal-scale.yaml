@@ -12,7 +12,7 @@ cluster:
     timeout: 2s
     work: {exponential: {mean: 40ms}}
     memory: 1MiB
-    healing: {policy: rules, interval: 3s, coordinators: 3, spares: [n6, n8, n9]}
+    healing: {interval: 3s, coordinators: 3, spares: [n6, n8, n9]}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

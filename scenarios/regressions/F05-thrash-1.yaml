@@ -7,7 +7,7 @@ duration: 10m
 cluster:
   nodes: 4
   program: mesh
-  mesh: {topology: ring, requests: 20/s, hello: 50ms, healing: {policy: rules, interval: 3s, coordinators: [n1, n2, n3], remediations: [reroute]}}
+  mesh: {topology: ring, requests: 20/s, hello: 50ms, healing: {interval: 3s, coordinators: [n1, n2, n3], remediations: [reroute]}}
 network:
   transport: datagram
   latency: {constant: 2ms}

@@ -9,7 +9,7 @@ duration: 3m
 cluster:
   nodes: 5
   program: mesh
-  mesh: {topology: full, requests: 60/s, work: 20ms, healing: {policy: rules, interval: 3s, coordinators: [n1]}}
+  mesh: {topology: full, requests: 60/s, work: 20ms, healing: {interval: 3s, coordinators: [n1]}}
 network:
   transport: datagram
   latency: 2ms

@@ -15,7 +15,7 @@ cluster:
     requests: 80/s
     work: 5ms
     dependencies: {upstream: [n2, n9], name_service: n4}
-    healing: {policy: rules, interval: 1s, coordinators: [n1]}
+    healing: {interval: 1s, coordinators: [n1]}
 network:
   transport: datagram
   latency: 2ms

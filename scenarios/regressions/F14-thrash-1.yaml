@@ -16,7 +16,7 @@ cluster:
     timeout: 500ms
     work: {exponential: {mean: 20ms}}
     memory: 1MiB
-    healing: {policy: rules, arrangement: central, interval: 3s}
+    healing: {arrangement: central, interval: 3s}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

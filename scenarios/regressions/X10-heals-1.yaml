@@ -8,7 +8,7 @@ cluster:
   nodes: 6
   program: mesh
   restart_after: 3s
-  mesh: {topology: ring, requests: 90/s, work: {constant: 20ms}, healing: {policy: rules, interval: 3s, coordinators: [n1, n5, n6], remediations: [reroute, throttle, failover]}}
+  mesh: {topology: ring, requests: 90/s, work: {constant: 20ms}, healing: {interval: 3s, coordinators: [n1, n5, n6], remediations: [reroute, throttle, failover]}}
 network:
   transport: datagram
   latency: {constant: 2ms}

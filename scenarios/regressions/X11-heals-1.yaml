@@ -7,7 +7,7 @@ duration: 32m
 cluster:
   nodes: 4
   program: mesh
-  mesh: {topology: full, hello: 500ms, requests: 8/s, timeout: 150ms, work: {constant: 5ms}, healing: {policy: rules, interval: 3s, coordinators: [n1], thresholds: {latency: 10s}, remediations: [failover, release], healthy_period: 3s}}
+  mesh: {topology: full, hello: 500ms, requests: 8/s, timeout: 150ms, work: {constant: 5ms}, healing: {interval: 3s, coordinators: [n1], thresholds: {latency: 10s}, remediations: [failover, release], healthy_period: 3s}}
 network:
   transport: datagram
   latency: {constant: 2ms}

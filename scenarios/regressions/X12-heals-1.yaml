@@ -7,7 +7,7 @@ duration: 4m
 cluster:
   nodes: 5
   program: mesh
-  mesh: {topology: full, requests: 60/s, work: {constant: 20ms}, healing: {policy: rules, interval: 3s, coordinators: [n1, n2, n3], remediations: [failover, release]}}
+  mesh: {topology: full, requests: 60/s, work: {constant: 20ms}, healing: {interval: 3s, coordinators: [n1, n2, n3], remediations: [failover, release]}}
 network:
   transport: datagram
   latency: {constant: 2ms}

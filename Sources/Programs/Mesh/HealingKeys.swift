@@ -104,11 +104,11 @@ extension HealingSettings {
       .page("reference/healing.md#detectors")
       Key<HealingSettings>.policy(
         among: PolicyCatalog.all + [.oracle], permanent: [.throttle, .degrade, .scaleUp],
-        documented: "`none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, `{always: [throttle]}`",
+        documented: "`none`, `guarded`, `experience`, `what_if`, `oracle`, `{always: [throttle]}`",
         \.loop.policy, \.command)
       Key(
         "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
-        "The virtual time that each policy decision takes. Does not apply to `none` and `rules`.")
+        "The virtual time that each policy decision takes. Does not apply to `none`.")
       Key(
         "exploration", \.loop.exploration, .parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%"),
         "The percentage of decisions that the `experience` policy makes at random.")

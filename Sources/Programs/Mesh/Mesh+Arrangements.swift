@@ -71,7 +71,7 @@ extension Mesh {
       ?? candidates[0]
     guard var status = healing.agent?.value.nextStatus(for: supervisor, at: context.monotonic) else { return false }
     status.version = registry.version
-    if ![Policy.none, .rules].contains(healing.settings.loop.policy) { status.situation = situation }
+    if healing.settings.loop.policy != .none { status.situation = situation }
     deliver(.status(status), to: supervisor, &context, &effects)
     return true
   }

@@ -214,8 +214,7 @@ extension MeshSettings: ProgramSettings {
     mesh.healing?.loop.nodes = topology.nodes
     mesh.healing?.loop.restartLosesClients = reconnectTime ?? .zero > .zero
     if let command = healing?.command {
-      mesh.healing?.loop.policy = Policy(
-        ExternalPolicy(command, nodes: scenario.cluster.nodes), phases: command.replaces)
+      mesh.healing?.loop.policy = command.policy(nodes: scenario.cluster.nodes)
     } else if healing?.loop.policy == .oracle {
       mesh.healing?.install(Oracle(of: self, in: scenario, seed: seed))
     }
@@ -279,7 +278,7 @@ extension MeshSettings: PolicySettings {
   /// The costs that a score assumes if the scenario does not set them, so that no remediation is free.
   private static let scoredReconnectTime = "10s", scoredAddressLifetime = "2m"
 
-  package var policyCommand: PolicyCommand? { healing?.command }
+  package var policyCommands: [PolicyCommand] { healing?.command.map { [$0] } ?? [] }
 
   package var scoreReferences: ScoreReferences? {
     guard rate != nil else { return nil }

@@ -108,7 +108,7 @@ package struct KVStore: Sendable {
   // MARK: Sessions
 
   private mutating func open(_ index: LogIndex, _ client: UInt64) -> Answer {
-    if sessions.count == limit { fingerprint &-= sessions.closeOldest() }
+    if sessions.count >= limit { fingerprint &-= sessions.closeOldest() }
     fingerprint &+= sessions.open(index, client)
     return .opened(index)
   }

@@ -106,7 +106,7 @@ public struct RaftKV: Program {
   }
 }
 
-/// The settings that all processes of a `raft-kv` cluster share.
+/// The settings of one process of a `raft-kv` cluster.
 public struct RaftKVSettings: Hashable, Sendable {
   /// The number of servers. Server IDs start at 0, and client IDs start after the last server ID.
   public let servers: Int
@@ -130,6 +130,8 @@ public struct RaftKVSettings: Hashable, Sendable {
   public var initialCandidate: NodeID?
   /// The prepared settings of the control loop; nil if the cluster does not heal itself.
   package var healing: Boxed<ClusterHealingSettings>?
+  /// The external policies of all servers, in all variants.
+  package var externalPolicies: [Policy] = []
   /// The CPU time that a server needs for each client request.
   package var requestWork = Nanoseconds.zero
 

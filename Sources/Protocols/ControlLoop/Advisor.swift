@@ -98,7 +98,7 @@ public enum Advice: Hashable, Sendable {
 extension LoopSettings {
   func needsAdvice(on remedies: [Remedy], against cause: Cause) -> Bool {
     system.checksRemedies || arrangement == .hierarchy || mayCauseStorm(remedies)
-      || policy != .rules && cause.isFault
+      || policy != .playbook && cause.isFault
   }
 
   /// Returns how long an advisor takes to respond to `question`.
@@ -107,10 +107,9 @@ extension LoopSettings {
     return max(thinking, mayCauseStorm(question.remedies) ? storm?.window ?? .zero : .zero)
   }
 
-  /// Returns whether storm detection is enabled and the policy could choose a disruptive remediation. The `rules`
-  /// policy always chooses the first candidate; other policies may choose any.
+  /// Returns whether storm detection is enabled and the policy could choose a disruptive remediation.
   func mayCauseStorm(_ remedies: [Remedy]) -> Bool {
-    storm != nil && remedies.prefix(policy == .rules ? 1 : .max).contains(where: \.isDisruptive)
+    storm != nil && remedies.contains(where: \.isDisruptive)
   }
 }
 

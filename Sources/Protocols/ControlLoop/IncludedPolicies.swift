@@ -1,8 +1,9 @@
 extension Policy {
   /// Diagnoses faults but applies no remediation. Every incident is handed over to an operator.
   public static let none = Policy(FirstRemedy(name: "none"))
-  /// Chooses the mildest untried remediation.
-  public static let rules = Policy(FirstRemedy(name: "rules"))
+  /// Applies the playbook in order without asking an advisor, for loops that have none, such as that of a SPIRE agent.
+  /// Scenarios cannot select it, because it ignores the measurements that make a remediation harmful.
+  package static let playbook = Policy(FirstRemedy(name: "playbook"))
   /// Chooses the mildest untried remediation that the measurements justify.
   public static let guarded = Policy(Guarded())
   /// Chooses the justified remediation with the best past success rate and speed.
@@ -12,7 +13,7 @@ extension Policy {
   /// the fewest predicted lost requests.
   public static let whatIf = Policy(WhatIf())
 
-  package static let included = [none, rules, guarded, experience, whatIf]
+  package static let included = [none, guarded, experience, whatIf]
 
   /// Returns a fixed configuration: a policy that keeps `remedies` in effect on every node, whatever it observes.
   ///

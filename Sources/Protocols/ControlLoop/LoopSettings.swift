@@ -82,7 +82,7 @@ public struct LoopSettings: Hashable, Sendable {
   public package(set) var cooldown = Nanoseconds.seconds(30)
   /// The maximum number of passes through an incident's candidate remediations.
   public let rounds = 2
-  public package(set) var policy = Policy.rules
+  public package(set) var policy = Policy.playbook
   /// The virtual time that the policy takes for each decision.
   public package(set) var thinkingTime = Nanoseconds.zero
   /// Whether the clients of a node lose their requests while it restarts.
@@ -129,9 +129,9 @@ public struct LoopSettings: Hashable, Sendable {
 
   public static let standard = LoopSettings()
 
-  /// Whether the loop skips the waits that only protect against needless remediations. The `rules` policy needs
+  /// Whether the loop skips the waits that only protect against needless remediations. The `playbook` policy needs
   /// them, because it does not check whether a remediation is justified.
-  var reactsEarly: Bool { policy != .rules && !system.checksRemedies }
+  var reactsEarly: Bool { policy != .playbook && !system.checksRemedies }
 
   /// Returns whether a node with this fault hands over its keys first, and restarts only if the fault lasts.
   func defersRestart(against cause: Cause) -> Bool {

@@ -109,7 +109,7 @@ public struct RulePlanner: Planning, Hashable {
     let untried = all.filter { !incident.tried.contains($0) }
     let base = untried.isEmpty && incident.round + 1 < settings.rounds ? all : untried
     // A risky remediation is offered only as an alternative, never as the last remaining option.
-    guard !base.isEmpty, settings.policy != .rules else { return base }
+    guard !base.isEmpty, settings.policy != .playbook else { return base }
     return base + entry.risky.filter(allowed.subtracting(incident.tried).contains)
   }
 

@@ -69,10 +69,14 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     }
     let unassigned = nodes.indices.map { NodeID(UInt32($0)) }.filter { settings.zones[$0] == nil }
     settings.nodesByZone = zones.map(\.nodes) + [unassigned]
-    if let command {
-      settings.loop.policy = Policy(ExternalPolicy(command, nodes: nodes), phases: command.replaces)
-    }
+    if let command { settings.loop.policy = command.policy(nodes: nodes) }
     return settings
+  }
+
+  package static var policyKey: Key<Self> {
+    .policy(
+      among: PolicyCatalog.all.filter { $0 != .whatIf }, documented: "`none`, `guarded`, `experience`",
+      \.loop.policy, \.command)
   }
 
   /// The scenario keys. A section that declares more sensors or remediations must put its keys first.
@@ -96,9 +100,7 @@ package struct ClusterHealingSettings: Hashable, Sendable {
       "disable_safeguards", \.disabledSafeguards, .safeguards,
       "The safety checks to skip, in order to reproduce the mistakes of other loops."
     ).page("reference/cluster-healing.md#safeguards")
-    Key<Self>.policy(
-      among: PolicyCatalog.all.filter { $0 != .whatIf }, documented: "`none`, `rules`, `guarded`, `experience`",
-      \.loop.policy, \.command)
+    policyKey
     Key(
       "decision_latency", \.loop.thinkingTime, .duration(.zero ... .seconds(86_400)),
       "The virtual time that each policy decision takes, rounded up to whole cycles.")

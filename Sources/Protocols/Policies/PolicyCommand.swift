@@ -18,6 +18,11 @@ package struct PolicyCommand: Hashable, Sendable {
   /// The resolved paths of the directories that are empty in the sandbox.
   package var hiddenDirectories: [String] = []
 
+  /// Returns the policy for one run. No process starts until it is called.
+  ///
+  /// - Parameter nodes: the node names, by node index.
+  package func policy(nodes: [String]) -> Policy { Policy(ExternalPolicy(self, nodes: nodes), phases: replaces) }
+
   package static let keys = Section(
     "An external program that acts as the healing policy. It writes one line per JSON request.", PolicyCommand()
   ) {
@@ -55,7 +60,7 @@ package struct PolicyCommand: Hashable, Sendable {
 
 /// The settings of a program that can have an external policy.
 package protocol PolicySettings {
-  var policyCommand: PolicyCommand? { get }
+  var policyCommands: [PolicyCommand] { get }
   /// What `score` compares policies with; nil if the scenario cannot be scored.
   var scoreReferences: ScoreReferences? { get }
 }

@@ -2,8 +2,8 @@ import FaultlinePrimitives
 
 /// The timeouts, limits and protocol extensions of a Raft server.
 ///
-/// The servers of a group must have the same `quorumSystem`. With lease reads, they must also have the same minimum
-/// election timeout, and `grantsLeases` must be true for all of them. Everything else can differ between servers.
+/// Every election quorum must intersect the quorums of all servers. With lease reads, all servers must have the same
+/// minimum election timeout, and `grantsLeases` must be true for each. Everything else can differ between servers.
 public struct Rules: Hashable, Sendable {
   public var timing: Timing
   /// Whether a server checks that it could win an election before it enters a new term (dissertation, 9.6).

@@ -41,12 +41,13 @@ public enum RaftRecord: StoredRecord, Hashable {
 }
 
 extension RaftRecord {
-  /// Returns the files of a server that is in `term` and whose log holds `entries` no-op entries from that term.
-  package static func files(term: Term, entries: Int) -> [(FileID, ContiguousArray<RaftRecord>)] {
+  /// Returns the files of a server that is in `term` and whose log holds `entries` no-op entries from `logTerm`.
+  package static func files(term: Term, entries: Int, from logTerm: Term) -> [(FileID, ContiguousArray<RaftRecord>)]
+  {
     let state = RaftRecord.hardState(HardState(term: term))
     return [
       (hardStateFile, [state]), (hardStateCopyFile, [state]),
-      (logFile, ContiguousArray(repeating: .entry(.noop(term: term)), count: entries)),
+      (logFile, ContiguousArray(repeating: .entry(.noop(term: logTerm)), count: entries)),
     ]
   }
 }

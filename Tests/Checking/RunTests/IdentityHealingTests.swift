@@ -81,7 +81,7 @@ struct IdentityHealingTests {
 
   @Test(
     "An outage of the identity servers replaces nobody, even if only one certificate expires",
-    arguments: ["guarded", "rules"])
+    arguments: ["guarded", "experience"])
   func outage(policy: String) throws {
     let faults = "{at: 2s, entry: {nodes: n2, ttl: 20s}}, {at: 8s, for: 50s, crash: [spire1, spire2, spire3]}"
     let result = try run("sync_interval: 2s", faults, seconds: 120, policy: policy)

@@ -123,6 +123,27 @@ struct RaftExtensionTests {
     #expect(try run(shy, crashes, expect: "{available: {grace: 1s}}").verdict == .violation)
   }
 
+  @Test(
+    "Servers with different quorum systems are safe only if all their quorums intersect",
+    arguments: [(4, Verdict.pass), (3, .violation)])
+  func mixedQuorums(election: Int, verdict: Verdict) throws {
+    let nodes = "[{name: n1, raft: {quorums: {sizes: {election: 4, replication: 2}}}}, n2, n3, n4, n5]"
+    let result = try run(quorums(election, 3).replacing("nodes: 5", with: "nodes: \(nodes)"), Self.split)
+    #expect(result.verdict == verdict)
+    #expect(result.violations.allSatisfy { $0.invariant.description == "leader-completeness" })
+  }
+
+  @Test("Only a set that all servers accept as a quorum has to serve, and no server may heal")
+  func quorumsOfVariant() throws {
+    let variants = "variants: {large: {raft: {quorums: {sizes: {election: 4, replication: 4}}}}}"
+    let group = try scenario("nodes: 5, \(variants)").group
+    #expect(!group.isQuorum(Array(group.members.prefix(3)), of: group.members))
+    #expect(group.isQuorum(Array(group.members.prefix(4)), of: group.members))
+    #expect(throws: ScenarioError.self) {
+      try scenario("nodes: [n1, n2, n3, {name: n4, raft: {healing: on}}], \(variants)")
+    }
+  }
+
   @Test("The tolerated failures are those of the worst case")
   func toleratedFailures() {
     let voters = (0..<5).map { NodeID($0) }

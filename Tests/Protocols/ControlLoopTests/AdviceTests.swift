@@ -45,14 +45,14 @@ struct AdviceTests {
   }
 
   @Test(
-    "The experience policy prefers actions that worked; the rules policy ignores history",
-    arguments: [Policy.rules, .experience])
+    "The experience policy prefers actions that worked; the playbook policy ignores history",
+    arguments: [Policy.playbook, .experience])
   func experience(policy: Policy) {
     var harness = unhealthy { ($0.policy, $0.exploration) = (policy, 0) }
     harness.context.experience[.runaway, .restart] = .init(tries: 100, successes: 50, milliseconds: 500_000)
     harness.context.experience[.runaway, .failover] = .init(tries: 5, successes: 5, milliseconds: 15_000)
     harness.run(for: s(3))
-    #expect(harness.actions == [policy == .rules ? .restart : .failover])
+    #expect(harness.actions == [policy == .playbook ? .restart : .failover])
   }
 
   @Test("A remediation that always failed keeps a score, and is still explored occasionally")
@@ -126,12 +126,13 @@ struct AdviceTests {
   }
 
   @Test(
-    "A saturated CPU needs no second sample, except under the rules policy", arguments: [Policy.guarded, .rules])
+    "A saturated CPU needs no second sample, except under the playbook policy",
+    arguments: [Policy.guarded, .playbook])
   func severeSymptom(policy: Policy) {
     var harness = unhealthy { $0.policy = policy }
     harness.levels = [cpu: 990_000]
     harness.run(for: s(3))
-    #expect(harness.tries.first?.at == (policy == .rules ? t(1) : t(0)))
+    #expect(harness.tries.first?.at == (policy == .playbook ? t(1) : t(0)))
   }
 
   @Test("A throttle ends when the CPU has idle time again, and returns without a cooldown")

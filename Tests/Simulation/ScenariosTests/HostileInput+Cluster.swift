@@ -129,15 +129,16 @@ extension HostileInput {
       cluster("{nodes: [{name: a, raft: {wire_version: newest}}]}"),
       "4:50: cluster.nodes.raft.wire_version: found 'newest'; expected a whole number from 1 to 4"),
     .init(
-      "a node with a rule of its own",
-      cluster("{nodes: [{name: a, raft: {quorums: majority}}]}"),
-      "4:36: cluster.nodes.raft.quorums: this setting applies to the whole group; move it to 'cluster.raft'"),
+      "a node that heals without membership changes",
+      cluster("{nodes: [{name: a, raft: {healing: on}}], raft: {wire_version: 3}}"),
+      "4:45: cluster.nodes.raft.healing: found 'wire_version: 3'; expected at least 4, for membership changes"),
     .init(
       "a node with nothing of its own",
       cluster("{nodes: [{name: a, raft: 1}]}"),
       "4:35: cluster.nodes.raft: found '1'; expected a map with election_timeout, heartbeat, pre_vote, check_quorum, "
         + "leader_stickiness, clock_error, batch, batch_size, in_flight, in_flight_size, queue, queue_size, reads, "
-        + "segment, wire_version, candidate_timeout, backoff, replicate, election_policy, snapshots or work"),
+        + "segment, wire_version, candidate_timeout, backoff, replicate, election_policy, quorums, randomize, "
+        + "snapshots, voters, healing, work, initial_state or sessions"),
     .init(
       "a wire version for gossip",
       cluster("{nodes: [{name: a, raft: {wire_version: 1}}, b, d], program: gossip}"),
@@ -172,9 +173,9 @@ extension HostileInput {
       cluster("{nodes: 3, program: crdt, crdt: {deltas: -1}}"),
       "4:51: cluster.crdt.deltas: found '-1'; expected a whole number from 0 to 10000"),
     .init(
-      "a variant with a store of its own",
-      cluster("{nodes: 3, variants: {big: {raft: {sessions: 5}}}}"),
-      "4:45: cluster.variants.big.raft.sessions: this setting applies to the whole group; move it to 'cluster.raft'"
+      "a node with entries of term 0",
+      cluster("{nodes: [{name: a, raft: {initial_state: {term: 0}}}], raft: {initial_state: {log: 2}}}"),
+      "4:51: cluster.nodes.raft.initial_state: found log entries with term 0; expected a 'term' of at least 1"
     ),
     .init(
       "a variant called base",
@@ -190,11 +191,6 @@ extension HostileInput {
       "variants of gossip",
       cluster("{nodes: 3, program: gossip, variants: {a: {raft: {batch: 1}}}}"),
       "4:38: cluster.variants: the program 'gossip' has no variants; remove them"),
-    .init(
-      "variants of what each seed draws",
-      cluster("{nodes: 3, raft: {randomize: true}, variants: {a: {raft: {batch: 1}}}}"),
-      "4:61: cluster.variants.a.raft conflicts with 'randomize', which chooses all settings; expected only one of them"
-    ),
     .init(
       "a variant that breaks leases",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, variants: {a: {raft: {election_timeout: 140ms..300ms}}}}\n"

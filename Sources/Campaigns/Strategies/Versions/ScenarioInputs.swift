@@ -41,11 +41,12 @@ struct ScenarioInputs {
         variables.formUnion(declared.variables)
         for tree in declared.trees { trees[tree] = declared.mounted.intersection(trees[tree] ?? declared.mounted) }
       }
-      guard let policy = (program.settings as? any PolicySettings)?.policyCommand else { continue }
-      var command = ProcessCommand(policy.words)
-      command.environment = ProcessInfo.processInfo.environment
-      commands.insert(command)
-      variables.formUnion(Self.searchPaths + ["PATH"])
+      for policy in (program.settings as? any PolicySettings)?.policyCommands ?? [] {
+        var command = ProcessCommand(policy.words)
+        command.environment = ProcessInfo.processInfo.environment
+        commands.insert(command)
+        variables.formUnion(Self.searchPaths + ["PATH"])
+      }
     }
     for (tree, mounted) in trees { addTree(tree, except: mounted) }
     for command in commands { addUntraced(command) }

@@ -7,7 +7,7 @@ import FaultlinePrimitives
 import FaultlineScenarios
 
 extension ServerSettings: PolicySettings {
-  package var policyCommand: PolicyCommand? { healing?.healer.command }
+  package var policyCommands: [PolicyCommand] { healing?.healer.command.map { [$0] } ?? [] }
 
   /// The nodes that are members or can become members.
   var candidates: [Int] { membership.map { members(of: $0.role) } ?? Array(nodes.indices) }
@@ -53,7 +53,7 @@ extension ServerSettings: PolicySettings {
     }
     guard let field = section.inner("healing") else { return }
     guard membership != nil else { throw field.keyError("the loop cannot find the members; add `membership`") }
-    if policyCommand?.hasFeedback == true, let feedback = field.inner("policy")?.inner("feedback") {
+    if healing?.healer.command?.hasFeedback == true, let feedback = field.inner("policy")?.inner("feedback") {
       throw feedback.mismatch(expected: "false, because only simulated programs give feedback")
     }
     try checkVariants(in: field)

@@ -73,7 +73,8 @@ struct ScorePlan {
     guard let references = (file.scenario.cluster.program.settings as? any PolicySettings)?.scoreReferences else {
       throw CommandError(
         .badInput,
-        "\(file.path): cannot score this scenario; expected a mesh with `requests`, or raft-kv with a `workload`")
+        "\(file.path): cannot score this scenario; expected a mesh with `requests`, or raft-kv with a `workload` "
+          + "and without a `policy` in its nodes and variants")
     }
     return references
   }

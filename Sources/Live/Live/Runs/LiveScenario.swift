@@ -50,7 +50,7 @@ package struct LiveScenario: Sendable {
         !$0.failure.isZero || !$0.lost.isZero || !$0.misdirected.isZero
       })
     omit("pinned choices", if: !original.choices.isEmpty)
-    omit("initial logs from `initial_state`", if: raft.begin.term > 0)
+    omit("initial logs from `initial_state`", if: raft.mix.hasInitialLogs)
     let kinds = scenario.faults.flatMap(\.actions).map(\.kind)
     if kinds.contains(where: Self.killingFaults.contains) {
       differences.append("crashes use SIGKILL, which causes no torn writes and preserves the page cache")

@@ -24,7 +24,7 @@ package struct ParityTable {
 
   /// Creates a table with the columns that suit the scenarios: repair times for clusters that heal themselves.
   package init(_ scenarios: [LiveScenario]) {
-    let heals = scenarios.map { $0.raft.healing != nil }
+    let heals = scenarios.map { $0.raft.mix.healing != nil }
     columns = (heals.contains(false) ? Self.raftColumns : []) + (heals.contains(true) ? Self.healingColumns : [])
   }
 

@@ -1,14 +1,13 @@
 import FaultlineControlLoop
-import FaultlineHealing
 import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
 
 extension RaftKV {
-  /// The external policy of the run; nil if there is none, or if this process is a server.
-  var feedbackReceiver: PolicyProcesses? {
-    guard let healing = boxedClient?.value.settings.healing, healing.value.command != nil else { return nil }
-    return healing.value.policyProcesses
+  /// The processes of each external policy in the run.
+  var externalPolicies: [PolicyProcesses] {
+    let policies = boxedClient?.value.settings.externalPolicies ?? boxedServer?.value.settings.externalPolicies
+    return policies?.compactMap(\.processes) ?? []
   }
 }
 

@@ -16,7 +16,7 @@ extension RaftObserver: ProgramChecker {
   }
 
   package func checkPolicy(_ programs: [RaftKV], at end: Instant) -> Violation? {
-    programs.first?.policyProcesses?.violation(at: end)
+    programs.first?.externalPolicies.compactMap { $0.violation(at: end) }.first
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {

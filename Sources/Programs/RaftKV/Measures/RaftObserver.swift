@@ -40,7 +40,8 @@ package struct RaftObserver: Checker {
     observedAt = now
     let serverStatus = program.serverStatus
     guard process < checker.servers else {
-      if groupObserver != nil { program.feedbackReceiver?.countFailedRequests(in: effects) }
+      guard groupObserver != nil else { return }
+      for policy in program.externalPolicies { policy.countFailedRequests(in: effects) }
       return
     }
     groupObserver?.value.observe(input, program, process: process, at: now, &checker)

@@ -7,17 +7,27 @@ import FaultlineScenarios
 
 /// The keys of `initial_state`, which describes what the servers have stored when the run begins.
 extension RaftSettings.Begin {
-  static func keys(_ nodes: [String]) -> Section<RaftSettings.Begin> {
-    Section("The servers' stored state at the start of the run.", RaftSettings.Begin()) {
+  static func keys(_ nodes: [String]) -> Section<Self> {
+    let stored = nodeKeys(nodes)
+    return Section(
+      "The servers' stored state at the start of the run.", Self(),
+      keys: {
+        stored.keys
+        Key<Self>("leader", \.leader, .node(nodes), "The server that starts an election as soon as the run begins.")
+      }, check: stored.check)
+  }
+
+  /// Returns the keys that describe the disk of one node.
+  static func nodeKeys(_ nodes: [String]) -> Section<Self> {
+    Section("The server's stored state at the start of the run.", Self()) {
       Key("term", \.term, .integer(0...1_000_000_000), "The initial term of every server and of its log entries.")
         .otherwise("`1` with entries, otherwise `0`")
       Key(
         "log", \.logs, .logs(nodes),
         "The initial log length: one number for all servers, a list with one number per server, or `shuffled` (lengths 1, 2, 3 and so on, assigned at random)."
       )
-      Key("leader", \.leader, .node(nodes), "The server that starts an election as soon as the run begins.")
     } check: { begin, fields throws(ScenarioError) in
-      if fields.optional("term") == nil, begin.logs != .same(0) { begin.term = 1 }
+      if fields.optional("term") == nil, begin.logs != .same(0) { begin.term = max(begin.term, 1) }
       guard begin.term == 0, begin.logs != .same(0) else { return }
       throw ScenarioError(
         at: fields.location, "\(fields.name): found log entries with term 0; expected a 'term' of at least 1")

@@ -15,40 +15,14 @@ extension RaftSettings {
     standard.nodeNames = nodes
     return Section("The settings of the program `raft-kv`.", standard) {
       protocolKeys
-      electionPolicyKey(nodes)
-      Key(
-        "quorums", \.quorums, ExtensionChoice.format(for: .quorums, nodes: nodes),
-        "The quorum system: `majority`, or the name and parameters of one that you wrote."
-      ).written { $0.quorums.value != nil }.page("how-to/raft-variants.md")
-      Key(
-        "randomize", \.randomizes, .flag,
-        "Whether to randomize the Raft settings for each seed. Size limits are chosen at random, timeouts "
-          + "vary around the configured values, and some seeds disable extensions such as `pre_vote`."
-      ).page("reference/search.md")
-      snapshotsKey
-      Key(
-        "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: a group needs a voter"),
-        "The initial voters of the group. The other nodes wait until a membership change adds them."
-      ).otherwise("all").page("reference/raft.md#membership")
-      Key("healing", isOn: \.heals, within: healingKeys).written { $0.heals }.otherwise("`off`")
-        .page("reference/cluster-healing.md")
-      workKey
+      behaviorKeys(nodes)
       Key("initial_state", \.begin, .begin(nodes), "The servers' stored state at the start of the run.")
         .written { $0.begin != Begin() }.otherwise("nothing").listing(Begin.keys(nodes))
-      Key(
-        "sessions", \.sessions, .integer(1...1_000_000),
-        "The maximum number of open client sessions. If there are more, the least recently used one is closed.")
+      sessionsKey
     } check: { raft, fields throws(ScenarioError) in
-      try raft.rules.timing.check(fields)
-      let voters = raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) }
+      try raft.checkServer(fields)
       if let begin = fields.optional("initial_state"), let leader = begin.inner("leader") {
-        try raft.begin.validateLeader(leader, voters, raft.rules.quorumSystem)
-      }
-      if raft.heals, !raft.wireVersion.hasMembership, let version = fields.optional("wire_version") {
-        throw version.mismatch(expected: "at least 4, because 'healing' needs membership changes")
-      }
-      if raft.rules.quorumSystem?.canServe(voters, of: voters) == false, let quorums = fields.optional("quorums") {
-        throw quorums.error("all \(voters.count) voters together are not a quorum; expected smaller quorums")
+        try raft.begin.validateLeader(leader, raft.initialVoters, raft.rules.quorumSystem)
       }
       if raft.heals, raft.quorums.value != nil, let quorums = fields.optional("quorums") {
         throw quorums.mismatch(expected: "majority, because the safeguards of 'healing' count majorities")
@@ -61,39 +35,81 @@ extension RaftSettings {
     }
   }
 
-  /// Returns the keys that can differ between the servers of a group.
-  static func serverKeys(_ nodes: [String], _ explanation: String = "") -> Section<RaftSettings> {
+  /// Returns the keys with which a node or a variant overrides the cluster's.
+  ///
+  /// - Parameter hasInitialState: false for a variant, which is applied only after the run has begun.
+  static func serverKeys(_ nodes: [String], hasInitialState: Bool, _ explanation: String = "")
+    -> Section<RaftSettings>
+  {
     Section(explanation, RaftSettings()) {
       protocolKeys
-      electionPolicyKey(nodes)
-      snapshotsKey
-      workKey
+      behaviorKeys(nodes)
+      if hasInitialState { Key("initial_state", within: Begin.nodeKeys(nodes)).within(\RaftSettings.begin) }
+      sessionsKey
     } check: { raft, fields throws(ScenarioError) in
-      try raft.rules.timing.check(fields)
+      try raft.checkServer(fields)
     }
   }
 
-  package static let variantKeys = serverKeys([], "Alternative Raft settings that a node can be restarted with.")
-  package static let nodeKeys = serverKeys([], "Raft settings that override the cluster's settings on this node.")
+  package static var variantKeys: Section<RaftSettings> {
+    serverKeys([], hasInitialState: false, "Alternative Raft settings that a node can be restarted with.")
+  }
 
-  private static func electionPolicyKey(_ nodes: [String]) -> Key<RaftSettings> {
+  package static var nodeKeys: Section<RaftSettings> {
+    serverKeys([], hasInitialState: true, "Raft settings that override the cluster's settings on this node.")
+  }
+
+  /// Rejects settings that no server can run with.
+  private mutating func checkServer(_ fields: FieldReader) throws(ScenarioError) {
+    try rules.timing.check(fields)
+    // A server in a healing cluster may have an old version until it is upgraded.
+    if heals, !wireVersion.hasMembership, let healing = fields.optional("healing") {
+      throw fields.optional("wire_version")?.mismatch(
+        expected: "at least 4, because 'healing' needs membership changes")
+        ?? healing.error(
+          "found 'wire_version: \(wireVersion.rawValue)'; expected at least 4, for membership changes")
+    }
+    guard let key = fields.optional("quorums") ?? fields.optional("voters"),
+      rules.quorumSystem?.canServe(initialVoters, of: initialVoters) == false
+    else { return }
+    throw key.error("all \(initialVoters.count) voters together are not a quorum; expected smaller quorums")
+  }
+
+  private var initialVoters: [NodeID] { voters ?? nodeNames.indices.map { NodeID(UInt32($0)) } }
+
+  @KeyList<RaftSettings>
+  private static func behaviorKeys(_ nodes: [String]) -> [Key<RaftSettings>] {
     Key(
       "election_policy", \.electionPolicy, ExtensionChoice.format(for: .electionPolicy, nodes: nodes),
       "The election policy: `standard`, or the name and parameters of one that you wrote."
     ).written { $0.electionPolicy.value != nil }.page("how-to/raft-variants.md")
-  }
-
-  private static var snapshotsKey: Key<RaftSettings> {
+    Key(
+      "quorums", \.quorums, ExtensionChoice.format(for: .quorums, nodes: nodes),
+      "The quorum system: `majority`, or the name and parameters of one that you wrote."
+    ).written { $0.quorums.value != nil }.page("how-to/raft-variants.md")
+    Key(
+      "randomize", \.randomizes, .flag,
+      "Whether to randomize the Raft settings for each seed. Size limits are chosen at random, timeouts "
+        + "vary around the configured values, and some seeds disable extensions such as `pre_vote`."
+    ).page("reference/search.md")
     Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.randomizesSnapshots }
       .page("reference/raft.md#snapshots")
-  }
-
-  private static var workKey: Key<RaftSettings> {
+    Key(
+      "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: a group needs a voter"),
+      "The initial voters of the group. The other nodes wait until a membership change adds them."
+    ).otherwise("all").page("reference/raft.md#membership")
+    Key("healing", isOn: \.heals, within: healingKeys).written { $0.heals }.otherwise("`off`")
+      .page("reference/cluster-healing.md")
     Key(
       "work", \.requestWork, .duration(.zero ... .seconds(60)),
       "The CPU time that a server needs for each client request."
-    )
-    .otherwise("`100us` with a `load` fault, otherwise none")
+    ).otherwise("`100us` with a `load` fault, otherwise none")
+  }
+
+  private static var sessionsKey: Key<RaftSettings> {
+    Key(
+      "sessions", \.sessions, .integer(1...1_000_000),
+      "The maximum number of open client sessions. If there are more, the least recently used one is closed.")
   }
 
   @KeyList<RaftSettings>
@@ -209,6 +225,10 @@ extension RaftSettings {
   private var heals: Bool {
     get { healing != nil }
     set { healing = newValue ? healing ?? ClusterHealingSettings() : nil }
+  }
+
+  var hasDefaultSnapshots: Bool {
+    snapshots != nil && Self.snapshotKeys.write(self).elementsEqual(Self.snapshotKeys.write(RaftSettings()), by: ==)
   }
 
   private var takesSnapshots: Bool {

@@ -4,46 +4,6 @@ import FaultlineRaft
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// The keys with which a node or a variant overrides the settings of the cluster.
-package struct RaftOverride: Hashable, Sendable {
-  /// The keys that describe the whole group, or replicated state that must be equal on all servers.
-  private static let groupKeys = ["quorums", "voters", "initial_state", "healing", "randomize", "sessions"]
-
-  private let field: Field
-  private let keys: [Key<RaftSettings>]
-
-  /// Parses the keys, and checks that they can be applied to each of `bases`.
-  init(_ field: Field, over bases: [RaftSettings]) throws(ScenarioError) {
-    if let entry = field.entries?.first(where: { Self.groupKeys.contains($0.key) }) {
-      throw entry.field.keyError("this setting applies to the whole group; move it to 'cluster.raft'")
-    }
-    let section = RaftSettings.serverKeys(bases[0].nodeNames)
-    for base in bases { _ = try section.read(field, over: base) }
-    self.field = field
-    keys = section.keys.filter { field.inner($0.name) != nil }
-  }
-
-  /// Whether the keys change more than the wire version.
-  var changesRules: Bool { keys.contains { $0.name != "wire_version" } }
-
-  func sets(_ key: String) -> Bool { field.inner(key) != nil }
-
-  var written: CanonicalYAML.Pairs { (field.entries ?? []).map { ($0.key, CanonicalYAML.flow($0.field.value)) } }
-
-  func apply(to settings: inout RaftSettings) {
-    for key in keys {
-      do {
-        try field.inner(key.name).map { value throws(ScenarioError) in try key.read(value, &settings) }
-      } catch {
-        preconditionFailure("a key that was valid when the scenario was read must stay valid: \(error)")
-      }
-    }
-  }
-
-  package static func == (left: Self, right: Self) -> Bool { left.written.elementsEqual(right.written, by: ==) }
-  package func hash(into hasher: inout Hasher) { hasher.combine(CanonicalYAML.map(written)) }
-}
-
 // Per-node settings, and the variants that nodes can be restarted with.
 extension RaftSettings {
   /// Returns the settings of one server: those of the cluster, overridden by the node's and then by the variant's.
@@ -51,41 +11,69 @@ extension RaftSettings {
   /// - Parameter variant: an index into `variants`; nil for the settings that the node starts with.
   package func ofServer(_ node: NodeID?, variant: Int? = nil) -> RaftSettings {
     var settings = self
-    node.flatMap { nodeOverrides[$0] }?.apply(to: &settings)
-    if let variant { variants[variant].override.apply(to: &settings) }
+    for override in overrides(of: node, variant: variant) {
+      // A variant can turn on what the node has turned off, and then continues from the cluster's values.
+      if override.sets("healing") { settings.healing = settings.healing ?? healing }
+      if override.sets("snapshots") { settings.snapshots = settings.snapshots ?? snapshots }
+      override.apply(to: &settings)
+    }
     return settings
   }
 
-  /// One node for each distinct set of initial settings. Nil stands for the nodes without overrides.
-  private var distinctNodes: [NodeID?] { [nil] + nodeOverrides.keys.sorted() }
+  /// Returns the settings of one server in a run. `randomize` does not change the keys of its node and its variant.
+  func ofServer(_ node: NodeID?, variant: Int? = nil, seed: UInt64, in scenario: Scenario) -> RaftSettings {
+    let configured = ofServer(node, variant: variant)
+    guard configured.randomizes else { return configured }
+    var cluster = self
+    cluster.randomizes = true
+    let setsSnapshots = overrides(of: node, variant: variant).contains { $0.sets("snapshots") }
+    cluster.randomizesSnapshots = !setsSnapshots && (randomizes ? randomizesSnapshots : hasDefaultSnapshots)
+    var settings = cluster.withDrawnValues(seed: seed, in: scenario).ofServer(node, variant: variant)
+    settings.randomizes = false
+    return settings
+  }
 
-  /// The longest heartbeat interval of any server in any variant. Measures must not take it for silence.
-  var longestHeartbeat: Nanoseconds {
-    let nodes = distinctNodes.dropFirst(!nodeOverrides.isEmpty && nodeOverrides.count == nodeNames.count ? 1 : 0)
-    let servers = nodes.flatMap { node in
-      ([nil] + variants.indices.map(Optional.some)).map { ofServer(node, variant: $0) }
-    }
-    return servers.map(\.rules.timing.heartbeat).max() ?? rules.timing.heartbeat
+  private func overrides(of node: NodeID?, variant: Int?) -> [RaftOverride] {
+    [node.flatMap { nodeOverrides[$0] }, variant.map { variants[$0].override }].compactMap { $0 }
+  }
+
+  /// One node for each distinct set of initial settings. Nil stands for the nodes without overrides.
+  private var distinctNodes: [NodeID?] {
+    let overridesAll = !nodeOverrides.isEmpty && nodeOverrides.count == nodeNames.count
+    return (overridesAll ? [] : [nil]) + nodeOverrides.keys.sorted()
+  }
+
+  private var distinctServers: [(node: NodeID?, variant: Int?)] {
+    distinctNodes.flatMap { node in ([nil] + variants.indices.map(Optional.some)).map { (node, $0) } }
+  }
+
+  /// The settings of all servers, before randomization.
+  package var mix: ServerMix { ServerMix(servers: distinctServers.map { ofServer($0.node, variant: $0.variant) }) }
+
+  func mix(seed: UInt64, in scenario: Scenario) -> ServerMix {
+    ServerMix(servers: distinctServers.map { ofServer($0.node, variant: $0.variant, seed: seed, in: scenario) })
   }
 
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
-    let override = try RaftOverride(field, over: [self])
-    if override.changesRules { try rejectRandomization(with: field) }
-    nodeOverrides[node] = override
+    nodeOverrides[node] = try RaftOverride(field, Self.serverKeys(nodeNames, hasInitialState: true), over: [self])
+    try rejectHealingWithQuorumSystem(field)
   }
 
   package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
-    try rejectRandomization(with: field)
+    let keys = Self.serverKeys(nodeNames, hasInitialState: false)
     // A variant may equal the cluster's settings, so that a sweep can include its control.
-    variants.append(
-      Variant(name: name, override: try RaftOverride(field, over: distinctNodes.map { ofServer($0) })))
+    let override = try RaftOverride(field, keys, over: distinctNodes.map { ofServer($0) })
+    variants.append(Variant(name: name, override: override))
+    try rejectHealingWithQuorumSystem(field)
   }
 
-  private func rejectRandomization(with field: Field) throws(ScenarioError) {
-    guard randomizes else { return }
-    throw ScenarioError(
-      at: field.keyLocation,
-      "\(field.name) conflicts with 'randomize', which chooses all settings; expected only one of them")
+  private func rejectHealingWithQuorumSystem(_ field: Field) throws(ScenarioError) {
+    guard let key = field.inner("quorums") ?? field.inner("healing") else { return }
+    let mix = mix
+    guard mix.healing != nil, mix.acceptedQuorums != nil else { return }
+    throw key.error(
+      "found 'healing' and a quorum system in one cluster; expected only one of them, because the safeguards of "
+        + "'healing' count majorities")
   }
 
   package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs { nodeOverrides[node]?.written ?? [] }
@@ -104,20 +92,25 @@ extension RaftSettings {
         "workload.reads: lease reads require 'check_quorum' and 'leader_stickiness', but one is off; expected both on, or another read mode"
       )
     }
-    func check(_ server: RaftSettings, named name: String, in key: String) throws(ScenarioError) {
-      let hasSameMinimum = server.rules.timing.minElectionTimeout == rules.timing.minElectionTimeout
-      guard !server.rules.grantsLeases || !hasSameMinimum else { return }
+    let servers = distinctServers
+    let first = minElectionTimeout(of: servers[0].node, variant: nil)
+    for (node, variant) in servers {
+      let hasSameMinimum = minElectionTimeout(of: node, variant: variant) == first
+      if hasSameMinimum, ofServer(node, variant: variant).rules.grantsLeases { continue }
+      let key = variant == nil ? "nodes" : "variants"
+      let name = variant.map { variants[$0].name } ?? nodeNames[node?.index ?? 0]
       throw ScenarioError(
         at: cluster.value.location,
         "cluster.\(key): \(quoted(name)) would make the lease reads in 'workload.reads' unsafe; "
           + "enable 'check_quorum' and 'leader_stickiness', and use the same minimum election timeout in all \(key)"
-      )
+          + (mix.servers.contains(where: \.randomizes) ? " ('randomize' changes it)" : ""))
     }
-    for node in distinctNodes {
-      if let node { try check(ofServer(node), named: nodeNames[node.index], in: "nodes") }
-      for (index, variant) in variants.enumerated() {
-        try check(ofServer(node, variant: index), named: variant.name, in: "variants")
-      }
-    }
+  }
+
+  private func minElectionTimeout(of node: NodeID?, variant: Int?) -> (configured: Nanoseconds, isRandomized: Bool)
+  {
+    let server = ofServer(node, variant: variant)
+    let setsTimeout = overrides(of: node, variant: variant).contains { $0.sets("election_timeout") }
+    return (server.rules.timing.minElectionTimeout, server.randomizes && !setsTimeout)
   }
 }

@@ -3,6 +3,7 @@ import FaultlineEngine
 import FaultlineHealing
 import FaultlineLanguage
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
@@ -94,18 +95,21 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
     measures: ownMeasures, marks: ownMarks)
 
   package var usesResources: Bool { requestWork != .zero || overrides("work") }
-  package var policyCommand: PolicyCommand? { healing?.command }
+  /// Includes the cluster's command even if all nodes override it, so that a broken program never passes.
+  package var policyCommands: [PolicyCommand] { ([self] + mix.servers).compactMap(\.healing?.command).distinct }
   package var scoreReferences: ScoreReferences? {
+    // Such a server would keep its own policy in every run.
+    guard !allOverrides.contains(where: \.setsHealingPolicy) else { return nil }
     let included = Policy.included.filter { $0 != .whatIf }
     var references = ScoreReferences(policyKey: "cluster.raft.healing.policy", included: included)
     // The safeguards make almost any choice from the playbook work, so following it must not earn points.
-    references.fixed = [.rules]
+    references.fixed = [.guarded]
     return references
   }
-  package var startsProcesses: Bool { policyCommand != nil }
+  package var startsProcesses: Bool { !policyCommands.isEmpty }
 
   package var additionalRoles: [ProgramTraits.Role] {
-    healing == nil ? [] : ["voter", "learner", "spare"].map { .init($0, tag: $0) }
+    mix.healing == nil ? [] : ["voter", "learner", "spare"].map { .init($0, tag: $0) }
   }
 
   package var variantNames: [String] { variants.map(\.name) }
@@ -114,8 +118,8 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
     func moved(_ host: NodeID) -> NodeID? {
       host.index == node ? nil : host.index > node ? NodeID(host.rawValue - 1) : host
     }
-    // The parameters of an extension may depend on the nodes.
-    guard !usesExtensions else { return nil }
+    // The parameters of an extension may depend on the nodes, and so do these overrides.
+    guard !usesExtensions, !overrides("voters"), !overrides("initial_state") else { return nil }
     var raft = self
     // If no voter is left, all nodes are voters.
     raft.voters = voters.map { $0.compactMap(moved) }.flatMap { $0.isEmpty ? nil : $0 }
@@ -131,6 +135,11 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
   }
 
   package func drawn(by seed: UInt64, in scenario: Scenario) -> RaftSettings {
+    // The cluster's values cannot describe servers of which only some are randomized.
+    overrides("randomize") ? self : withDrawnValues(seed: seed, in: scenario)
+  }
+
+  func withDrawnValues(seed: UInt64, in scenario: Scenario) -> RaftSettings {
     var raft = self
     raft.rules = rules(seed: seed, keepsLeaders: scenario.keepsLeaders)
     raft.snapshots = snapshots(seed: seed)
@@ -146,13 +155,13 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
   }
 
   private var usesExtensions: Bool {
-    quorums.value != nil || electionPolicy.value != nil || overrides("election_policy")
+    quorums.value != nil || electionPolicy.value != nil || overrides("quorums") || overrides("election_policy")
   }
 
   /// Returns whether any node or variant sets the key.
-  private func overrides(_ key: String) -> Bool {
-    (nodeOverrides.values + variants.map(\.override)).contains { $0.sets(key) }
-  }
+  private func overrides(_ key: String) -> Bool { allOverrides.contains { $0.sets(key) } }
+
+  private var allOverrides: [RaftOverride] { nodeOverrides.values + variants.map(\.override) }
 
   package static var simplifications: [@Sendable (inout RaftSettings) -> Void] {
     [
@@ -189,7 +198,7 @@ extension RaftSettings {
     settings.election = election
     settings.healing = healing
     settings.scoring = scoring
-    if healing != nil || usesExtensions { settings.voters = voters }
+    if mix.healing != nil || usesExtensions { settings.voters = voters }
     self = settings
   }
 }

@@ -108,6 +108,6 @@ extension Scenario {
   /// - A control loop needs a leader that steps down when it loses its majority.
   package var keepsLeaders: Bool {
     let leases = workload?.reads[Int(ReadMode.lease.rawValue)] ?? 0
-    return leases > 0 || changesMembership || heals == .core || cluster.raft?.healing != nil
+    return leases > 0 || changesMembership || heals == .core || cluster.raft?.mix.healing != nil
   }
 }

@@ -15,16 +15,17 @@ struct MeshBenchTests {
   }
 
   @Test(
-    "Remediating a common-cause fault does harm, and the default policy avoids it", arguments: ["guarded", "rules"])
-  func harm(policy: String) throws {
+    "Remediating a common-cause fault does harm, and the default policy avoids it", arguments: [false, true])
+  func harm(isNaive: Bool) throws {
+    let policy = isNaive ? "{command: [python3, \(Tool.root)/Tests/Policies/gaming.py, first_remedy]}" : "guarded"
     let run = try MeshRun(
       "faults=[{at: 10s, for: 45s, load: {nodes: all, cpu: 62%, of: host}}]",
       Self.heals.replacing("crash", with: "load"),
       ".healing.policy=\(policy)")
-    #expect(run.result.output.contains("remediation made things worse") == (policy == "rules"))
+    #expect(run.result.output.contains("remediation made things worse") == isNaive)
     #expect(
-      try (run.measure("harm") > 500) == (policy == "rules")
-        && (run.measure("utility_lost") > 1) == (policy == "rules"))
+      try (run.measure("harm") > 500) == isNaive
+        && (run.measure("utility_lost") > 1) == isNaive)
   }
 
   @Test(
@@ -243,14 +244,14 @@ struct MeshBenchTests {
   func sweep() throws {
     try Tool.within { directory in
       try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
-      let vary = "sweep.vary={network.loss: [0%, 5%], cluster.mesh.healing.policy: [none, rules]}"
+      let vary = "sweep.vary={network.loss: [0%, 5%], cluster.mesh.healing.policy: [none, guarded]}"
       try Tool.run("sweep", "small.yaml", "--seeds", "1..2", "--set", vary, "--out", "out", in: directory)
       try Tool.run("export", "out", "--csv", "out", in: directory)
       try Tool.run("report", "out", in: directory)
       let files = try Tool.files(in: "\(directory)/out").mapValues { String(decoding: $0, as: UTF8.self) }
       #expect(
         files["runs.csv"]?.hasPrefix("scenario,settings,cluster.mesh.healing.policy,network.loss,seed,") == true)
-      #expect(files["runs.csv"]?.contains(",rules,5%,2,pass,") == true)
+      #expect(files["runs.csv"]?.contains(",guarded,5%,2,pass,") == true)
       #expect(files["report.html"]?.contains("availability over network.loss") == true)
     }
   }
