@@ -76,7 +76,7 @@ final class SuiteClient: HostRole {
     append(SuiteSettings.toolDirectory, to: "PYTHONPATH", separator: ":")
     append(Self.pytestOptions, to: "PYTEST_ADDOPTS", separator: " ")
     program.environment["FAULTLINE_API"] = "http://127.0.0.1:\(Self.port)"
-    if host.network.publishedPorts[ToxiproxySettings().port] == nil { host.add(Toxiproxy(ToxiproxySettings())) }
+    if host.network.publishedPorts[ToxiproxySettings().port] == nil { host.add(Toxiproxy(besideAPI: Self.port)) }
     var command = program.expand(settings.command, on: host)
     command.directory = settings.directory
     suite.start(named: settings.command.line, on: host)

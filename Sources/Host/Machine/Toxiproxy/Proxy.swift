@@ -29,6 +29,29 @@ struct ToxiproxySettings: Hashable, Sendable {
     write: { CanonicalYAML.list($0.map(proxy.format.write)) }, schema: ["type": "array", "items": proxy.schema])
 }
 
+/// The loopback ports that other hosts must not reach through a proxy, or through a chain of proxies.
+struct PrivatePorts {
+  private let ports: Set<UInt16>
+  /// The source ports of the connections that proxies have opened for other hosts.
+  private var relayed: Set<UInt16> = []
+
+  init(_ ports: Set<UInt16>) { self.ports = ports }
+
+  /// Connects `socket` to `target` on behalf of `peer`, the client of a proxy.
+  mutating func connect(
+    _ socket: Int, to target: SocketAddress, for peer: SocketAddress?, on stack: inout NetworkStack
+  ) throws(SocketError) {
+    if let peer, stack.isLocal(peer.ip), !relayed.contains(peer.port) {
+      return try stack.connect(socket, to: target)
+    }
+    let isLocal = target.ip == SocketAddress.any || stack.isLocal(target.ip)
+    if isLocal, ports.contains(target.port) { throw .connectionRefused }
+    // A connection that is in progress throws too.
+    defer { relayed.insert(stack.localAddress(of: socket).port) }
+    try stack.connect(socket, to: target)
+  }
+}
+
 /// One port of a Toxiproxy, with its toxics and its connections.
 final class Proxy {
   struct Settings: Hashable, Sendable {
@@ -97,7 +120,7 @@ final class Proxy {
     for connection in connections { connection.update(to: toxics, at: now) }
   }
 
-  func advance(on host: MachineHost) throws {
+  func advance(on host: MachineHost, guarding ports: inout PrivatePorts) throws {
     while let listener, let (client, peer) = try? host.network.stack.accept(listener) {
       guard connections.count < Self.maxConnections else {
         throw ProcessFailure(
@@ -106,17 +129,20 @@ final class Proxy {
       }
       let user = peer.flatMap { host.cluster.host(at: $0.ip) } ?? host.index
       if user < host.cluster.nodes { host.lifecycle.proxies.isUsedByNodes = true }
-      connect(client, on: host)
+      connect(client, from: peer, on: host, guarding: &ports)
     }
     for connection in connections { connection.advance(on: &host.network.stack) }
     connections.removeAll(where: \.isClosed)
   }
 
-  private func connect(_ client: Int, on host: MachineHost) {
+  private func connect(
+    _ client: Int, from peer: SocketAddress?, on host: MachineHost, guarding ports: inout PrivatePorts
+  ) {
     let server = host.network.stack.open(isStream: true)
     do throws(SocketError) {
       guard let address = host.resolve(settings.upstream) else { throw .hostUnreachable }
-      try host.network.stack.connect(server, to: host.network.destination(of: address))
+      let target = host.network.destination(of: address)
+      try ports.connect(server, to: target, for: peer, on: &host.network.stack)
     } catch .inProgress {
     } catch {
       host.note("the proxy \(settings.name) cannot reach \(settings.upstream)")

@@ -30,16 +30,26 @@ final class Toxiproxy: HostTask {
   /// The release whose behavior is implemented.
   private static let version = "2.12.0"
 
-  private let server: HTTPServer
-  private var initialProxies: [Proxy.Settings]
+  private let servers: [HTTPServer]
+  private var privatePorts = PrivatePorts([])
+  private var initialProxies: [Proxy.Settings] = []
   private var proxies: [Proxy] = []
 
+  /// Creates the Toxiproxy of a node, which every host can control.
   init(_ settings: ToxiproxySettings) {
-    server = HTTPServer(ip: SocketAddress.any, port: settings.port)
+    servers = [HTTPServer(ip: SocketAddress.any, port: settings.port)]
     initialProxies = settings.proxies
   }
 
-  var deadline: Instant { proxies.reduce(server.deadline) { min($0, $1.deadline) } }
+  /// Creates the Toxiproxy of the tests' host. Other hosts can use its proxies, but can reach neither its API nor the
+  /// fault API on `faultPort`.
+  init(besideAPI faultPort: UInt16) {
+    let port = ToxiproxySettings().port
+    servers = [SocketAddress.loopback, SocketAddress.ipv6Loopback].map { HTTPServer(ip: $0, port: port) }
+    privatePorts = PrivatePorts([port, faultPort])
+  }
+
+  var deadline: Instant { (servers.map(\.deadline) + proxies.map(\.deadline)).min() ?? .never }
 
   func advance(on host: MachineHost) throws -> Bool {
     for settings in exchange(&initialProxies, with: []) {
@@ -47,13 +57,13 @@ final class Toxiproxy: HostTask {
         throw ProcessFailure(brokenClient: "cannot start the proxy \(quoted(settings.name)): \(error.message)")
       }
     }
-    try server.poll(on: host) { handle($0, on: host) }
-    for proxy in proxies { try proxy.advance(on: host) }
+    for server in servers { try server.poll(on: host) { handle($0, on: host) } }
+    for proxy in proxies { try proxy.advance(on: host, guarding: &privatePorts) }
     return true
   }
 
   func end(on host: MachineHost) {
-    server.close(on: host)
+    for server in servers { server.close(on: host) }
     for proxy in proxies { proxy.stop(on: host) }
   }
 

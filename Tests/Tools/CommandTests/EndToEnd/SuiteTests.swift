@@ -189,6 +189,31 @@ struct SuiteTests {
     #expect(result.status == 0, "\(result.text)")
   }
 
+  @Test("A server can use the proxies of the tests, but reaches no API through them")
+  func isolationWithProxies() throws {
+    let get = """
+      import sys, urllib.error, urllib.request
+      def responds(port, host):
+          try: return bool(urllib.request.urlopen(f"http://{host}:{port}/", timeout=1))
+          except OSError as error: return isinstance(error, urllib.error.HTTPError)
+      found = [port for port in (8470, 8474, 9000, 9001, 9002, 9003) if responds(port, sys.argv[1])]
+      sys.exit(0 if str(found) == sys.argv[2] else f"error: reached {found}")
+      """
+    let script = """
+      set -e
+      python3 -m http.server 8000 & sleep 1
+      for pair in 9000:8470 9001:8474 9002:9000 9003:8000; do
+        python3 -c 'import sys, urllib.request as r; r.urlopen("http://[::1]:8474/proxies", sys.argv[1].encode())' \\
+          '{"name": "'$pair'", "listen": ":'${pair%:*}'", "upstream": "localhost:'${pair#*:}'"}'
+      done
+      faults start '{run: {nodes: n1, command: "python3 /scenario/get.py c1 [9003]"}}'
+      python3 get.py localhost '[8470, 8474, 9000, 9001, 9002, 9003]'
+      """
+    let workspace = try Workspace("nodes: 1, server: {command: sleep 9999}", files: ["get.py": get])
+    let result = try workspace.faultline("run", "run.yaml", "--artifacts=none", "--", "sh", "-c", script)
+    #expect(result.status == 0, "\(result.text)")
+  }
+
   @Test("A Toxiproxy service of a Compose file is replaced, with its configuration and its published ports")
   func composedToxiproxy() throws {
     let compose = """
