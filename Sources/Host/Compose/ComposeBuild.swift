@@ -6,7 +6,9 @@ import Foundation
 
 /// Finds or builds the image of a service that has a `build` section.
 struct ComposeBuild {
-  /// The environment variable that restricts builds to one engine, or disables them.
+  /// The value in `images` with which the user grants the build of one service.
+  static let request = "build"
+  /// The environment variable that grants all builds with one engine, or disables them.
   private static let builderVariable = "FAULTLINE_BUILDER"
   /// The keys that a build may fail without, but that would give it access to the host.
   private static let unsafeKeys = ["additional_contexts", "entitlements", "privileged", "secrets", "ssh"]
@@ -15,8 +17,11 @@ struct ComposeBuild {
   private let service: ComposeFile.Service
   private let section: Field
   private let project: String
+  /// Whether the user, and not the project, has set the service's image to `request`.
+  private let isRequested: Bool
 
-  init(_ section: Field, of service: ComposeFile.Service, project: String) {
+  init(_ section: Field, of service: ComposeFile.Service, project: String, isRequested: Bool) {
+    self.isRequested = isRequested
     self.section = section
     self.service = service
     self.project = String(project.lowercased().replacing(/[^a-z0-9_-]/, with: "").drop(while: "_-".contains))
@@ -24,10 +29,15 @@ struct ComposeBuild {
 
   /// Returns the reference of the service's image.
   func image(in file: inout ComposeFile) throws(ScenarioError) -> String {
+    // The name appears in commands that the user may paste into a shell.
+    guard service.name.wholeMatch(of: /[A-Za-z0-9._-]+/.matchingSemantics(.unicodeScalar)) != nil else {
+      throw service.field.keyError(
+        "found \(quoted(service.name)); expected a name of letters, digits, '.', '_' and '-'")
+    }
     let named = try service.field.given("image")?.text("an image")
     // Compose v1 and podman-compose use an underscore.
     let candidates = named.map { [$0] } ?? ["-", "_"].map { project + $0 + service.name.lowercased() }
-    if let existing = candidates.first(where: { ContainerEngine.find($0) != nil }) { return existing }
+    if !isRequested, let existing = candidates.first(where: { ContainerEngine.find($0) != nil }) { return existing }
     // An untrusted project chooses its names, so it must not be able to replace the user's own images. The names go
     // into the tag, because Podman and Buildah resolve a short name to any repository that ends with it.
     let name = "\(project)-\(service.name)".lowercased().split { !$0.isASCII || !$0.isLetter && !$0.isNumber }
@@ -50,6 +60,9 @@ struct ComposeBuild {
       return choice.isEmpty
         ? "none of docker, podman and buildah is installed"
         : "\(Self.builderVariable) is \(quoted(choice)), which is not an installed builder"
+    }
+    guard isRequested || !choice.isEmpty else {
+      return "you have not granted a build outside the sandbox (--set images.\(service.name)=\(Self.request))"
     }
     if let key = Self.unsafeKeys.first(where: { section.given($0)?.isFalse == false }) {
       return "Faultline does not build images with `\(key)`"

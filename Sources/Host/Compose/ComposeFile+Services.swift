@@ -70,11 +70,13 @@ extension ComposeFile {
   private mutating func image(of service: Service, _ images: Field?) throws(ScenarioError) -> Tree {
     let own = service.field.given("image")
     let reference = try own?.text("an image")
-    if let other = images?.inner(service.name) ?? reference.flatMap({ images?.inner($0) }) { return other.value }
+    let other = images?.inner(service.name) ?? reference.flatMap { images?.inner($0) }
+    if let other, (try? other.text("")) != ComposeBuild.request { return other.value }
     // An image that is a path is never the result of a build.
     if let build = service.field.given("build"), imagePath(of: imageSource(reference ?? "", in: "/")) == nil {
       if let image = builtImages[service.name] { return Tree(image, at: build.value.location) }
-      let image = try ComposeBuild(build, of: service, project: project).image(in: &self)
+      let isRequested = other.map { TrustBoundary.current.trusts($0.value.location) } ?? false
+      let image = try ComposeBuild(build, of: service, project: project, isRequested: isRequested).image(in: &self)
       builtImages[service.name] = image
       return Tree(image, at: build.value.location)
     }

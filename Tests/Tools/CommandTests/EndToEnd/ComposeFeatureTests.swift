@@ -125,7 +125,8 @@ struct ComposeFeatureTests {
       "name: shop\nservices: {a: {build: {context: app, target: last, args: [A=1]}}}",
       files: ["tools/docker": "#!/bin/sh\n\(docker)"])
     let result = try project.faultline(
-      ["validate", "compose.yaml", "--show"], environment: ["PATH": "\(project.directory)/tools"])
+      ["validate", "compose.yaml", "--show"],
+      environment: ["PATH": "\(project.directory)/tools", "FAULTLINE_BUILDER": "docker"])
     #expect(result.status == status && result.text.contains(words), "\(result.text)")
   }
 }
