@@ -14,7 +14,7 @@ package struct Privileges: Hashable, Sendable {
 
   /// Resolves symlinks in `path`. Rejects `..`, which the kernel and `resolvedPath` can interpret differently after
   /// a symlink.
-  fileprivate static func resolve(_ path: String) -> String? {
+  package static func resolve(_ path: String) -> String? {
     path.pathParts.contains("..") ? nil : resolvedPath(path)
   }
 

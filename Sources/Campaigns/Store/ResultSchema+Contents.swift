@@ -95,6 +95,11 @@ extension ResultSchema {
         """)
       if let found { return found }
     }
+    // A trigger or a changed constraint could undo what a campaign writes.
+    let foreign = "SELECT name FROM sqlite_master WHERE instr(?, sql || ';') = 0"
+    if let name = try database.first(String.self, foreign, [Self.tables + trials]) {
+      return "found another definition of '\(name)'; expected only the tables that Faultline creates"
+    }
     let gaps = "SELECT set_id FROM points GROUP BY set_id HAVING min(point) <> 0 OR max(point) <> count(*) - 1"
     if try database.first(Int64.self, gaps) != nil {
       return "grid points are missing; expected consecutive numbers from 0"

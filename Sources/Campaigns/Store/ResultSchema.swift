@@ -53,6 +53,10 @@ enum ResultSchema {
       ORDER BY scenario, point, seed;
     """
 
+  /// The table that only `hunt` and `crashes` have.
+  static let trials =
+    "CREATE TABLE trials (run INTEGER PRIMARY KEY REFERENCES runs ON DELETE CASCADE, record TEXT NOT NULL);"
+
   /// The comma-separated names of the statistics columns in the `measures` table.
   static let statistics = Statistic.allCases.map(\.rawValue).joined(separator: ", ")
 
@@ -99,8 +103,7 @@ enum ResultSchema {
     try database.execute("PRAGMA user_version = \(format)")
     try database.execute(tables)
     guard kind != .sweep else { return }
-    try database.execute(
-      "CREATE TABLE trials (run INTEGER PRIMARY KEY REFERENCES runs ON DELETE CASCADE, record TEXT NOT NULL)")
+    try database.execute(trials)
     try database.execute("INSERT INTO info VALUES ('kind', ?)", [kind.rawValue])
   }
 }

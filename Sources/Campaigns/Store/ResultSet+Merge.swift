@@ -41,6 +41,8 @@ extension ResultSet {
       try? FileManager.default.removeItem(atPath: partial)
       throw error
     }
+    // SQLite would apply the journal of another database to this one.
+    try remove(journalSuffixes, in: directory)
     guard rename(partial, path(in: directory)) == 0 else {
       throw .inputOutput(path: directory, "cannot move the results into place: \(String(cString: strerror(errno)))")
     }

@@ -39,7 +39,8 @@ package struct PlannedSet: Hashable, Sendable {
 }
 
 extension ResultSet {
-  /// Registers a scenario's plan in the result set. If the scenario is already registered, adds only the new seeds.
+  /// Registers a scenario's plan in the result set. If the scenario is already registered, adds the new seeds,
+  /// and replaces the path and the commands, because anyone may have written the stored ones.
   ///
   /// - Returns: the scenario's ID in the `sets` table.
   /// - Throws: `ResultError` if the directory holds a scenario of this name with different contents, or from another
@@ -53,6 +54,11 @@ extension ResultSet {
         var seeds = try Self.seeds(of: found, database)
         seeds.insert(plan.seeds)
         try Self.keep(seeds, of: id, plan.scenario, database)
+        try database.execute("UPDATE sets SET path = ? WHERE id = ?", [plan.path, id])
+        for (number, point) in plan.points.enumerated() {
+          try database.execute(
+            "UPDATE points SET command = ? WHERE set_id = ? AND point = ?", [point.command, id, number])
+        }
       }
       return id
     }
@@ -135,6 +141,9 @@ extension PlannedSet {
   /// Explains why this plan's results are not valid for `other`. Returns nil if they are valid.
   package func difference(from other: PlannedSet) -> String? {
     if text != other.text { return "contains a different '\(scenario)': \(Self.firstDifference(text, other.text))" }
+    if points.map(\.settings) != other.points.map(\.settings) {
+      return "contains '\(scenario)' with other settings"
+    }
     if version != other.version {
       return "contains '\(scenario)' from version \(version), but this is version \(other.version)"
     }

@@ -8,6 +8,10 @@ package struct ResultSet: Sendable {
   let file: DatabaseFile
 
   static let fileName = "results.sqlite"
+  /// The suffixes of the files that SQLite reads along with a database.
+  static let journalSuffixes = ["-journal", "-wal", "-shm"]
+  /// The last bytes of a journal that names a super-journal (sqlite.org/fileformat.html, "The Rollback Journal").
+  private static let superJournalMark = Data([0xD9, 0xD5, 0x05, 0xF9, 0x20, 0xA1, 0x63, 0xD7])
 
   package var path: String { Self.path(in: directory) }
 
@@ -53,7 +57,11 @@ package struct ResultSet: Sendable {
 
   /// Deletes the result set in a directory, even if it is damaged.
   package static func remove(in directory: String) throws(ResultError) {
-    for path in [path(in: directory), path(in: directory) + "-journal"] where unlink(path) != 0 && errno != ENOENT {
+    try remove([""] + journalSuffixes, in: directory)
+  }
+
+  static func remove(_ suffixes: [String], in directory: String) throws(ResultError) {
+    for path in suffixes.map({ path(in: directory) + $0 }) where unlink(path) != 0 && errno != ENOENT {
       throw .inputOutput(path: path, "cannot be removed: \(String(cString: strerror(errno)))")
     }
   }
@@ -80,8 +88,12 @@ package struct ResultSet: Sendable {
   }
 
   static func connect(_ path: String, readOnly: Bool) throws(ResultError) -> DatabaseFile {
-    for suffix in ["", "-journal", "-wal", "-shm"] {
+    for suffix in [""] + journalSuffixes {
       do { try ConfinedPath(path + suffix).rejectSymlinks() } catch { throw .inputOutput(path: path, "\(error)") }
+    }
+    // After a rollback, SQLite deletes the super-journal, which can be any file. Faultline's journals name none.
+    if ConfinedPath(path + "-journal").contents()?.suffix(superJournalMark.count) == superJournalMark {
+      throw .bad(path: path + "-journal", "names another file; expected a journal that Faultline wrote")
     }
     // A sweep that was killed may have left a journal. Rolling it back requires write access.
     let readOnly = readOnly && !FileManager.default.fileExists(atPath: path + "-journal")

@@ -97,19 +97,14 @@ final class ScenarioTrials {
     return (shown, !(campaign.options.failsFast && isFailure))
   }
 
-  /// The indices of the findings that need files or shrinking, those that fail the job first.
+  /// The indices of the findings that get files, those that need shrinking first. Existing files do not count, because
+  /// an untrusted project may have shipped them.
   private var pending: [Int] {
     guard campaign.options.writesReports else { return [] }
     let findings = stored.ledger.findings
-    let indices = findings.indices.filter { index in
-      let finding = findings[index]
-      guard stored.ledger.example(of: finding.id) != nil else { return false }
-      let hasFiles =
-        finding.reproduction?.isDeterministic == true
-        && CommandResolver.exists("\(directory)/\(finding.fileName).yaml")
-      return !hasFiles || Self.needsShrinking(finding)
-    }
-    return indices.filter { findings[$0].status == .open } + indices.filter { findings[$0].status != .open }
+    let indices = findings.indices.filter { stored.ledger.example(of: findings[$0].id) != nil }
+    return indices.filter { Self.needsShrinking(findings[$0]) }
+      + indices.filter { !Self.needsShrinking(findings[$0]) }
   }
 
   private static func needsShrinking(_ finding: KnownFinding) -> Bool {
@@ -135,13 +130,16 @@ final class ScenarioTrials {
     try save()
     FileAccessLog.enable(scope: stored.ledger.scenario)
     let pending = pending
+    let unshrunk = pending.count { Self.needsShrinking(stored.ledger.findings[$0]) }
     for (position, index) in pending.enumerated() {
       var finding = stored.ledger.findings[index]
       guard let example = stored.ledger.example(of: finding.id), let original = try scenario(example) else {
         continue
       }
       let left = pending.count - position
-      let available = deadline.map { ($0 - .now) / left - runTime * Self.runsPerFinding }
+      let available = deadline.map {
+        ($0 - .now - runTime * Self.runsPerFinding * left) / max(1, unshrunk - position)
+      }
       if example.record.verdict < .violation {
         // The run would crash this process too.
         finding.isShrunk = true
@@ -153,9 +151,13 @@ final class ScenarioTrials {
         defer { line.clear() }
         let shrinks = Self.needsShrinking(finding) && position < Self.maxShrunkFindings
         let limit = min(campaign.findingOptions.shrinkTime, available ?? campaign.findingOptions.shrinkTime)
-        let shrunk = try reproduce(
-          &finding, example, shrinks ? investigation(of: finding.id, within: limit, line) : nil)
-        try keep(&finding, shrunk ?? original, until: deadline.map { .now + ($0 - .now) / left })
+        let earlier = shrinks ? nil : try restore(&finding, reproduce)
+        let shrunk =
+          try earlier?.scenario
+          ?? reproduce(&finding, example, shrinks ? investigation(of: finding.id, within: limit, line) : nil)
+        try keep(
+          &finding, shrunk ?? original, of: earlier?.run ?? example,
+          until: deadline.map { .now + ($0 - .now) / left })
       }
       stored.ledger.findings[index] = finding
       try save()
@@ -165,6 +167,18 @@ final class ScenarioTrials {
     }
     // A failure also stops reproducing if the program is fixed while it is shrunk.
     try store.checkInputs(of: set)
+  }
+
+  /// Rebuilds the scenario that an earlier command wrote for a finding. Returns nil if the store has no valid one.
+  private func restore(_ finding: inout KnownFinding, _ reproduce: Reproducer) throws -> (
+    scenario: Scenario, run: TrialRun
+  )? {
+    guard let source = finding.reproduction?.source,
+      let run = stored.ledger.runs.first(where: { $0.number == source.run }),
+      let original = try reproduce(&finding, run, nil),
+      let scenario = try? ScenarioReader.read(scheduleIn: source.text, for: original)
+    else { return nil }
+    return (scenario, run)
   }
 
   private func investigation(of id: String, within limit: Duration, _ line: StatusLine) -> Investigation {
@@ -178,7 +192,9 @@ final class ScenarioTrials {
   }
 
   /// Runs a finding's scenario once more, and stores the scenario and the files of that run.
-  private func keep(_ finding: inout KnownFinding, _ plain: Scenario, until deadline: ContinuousClock.Instant?)
+  private func keep(
+    _ finding: inout KnownFinding, _ plain: Scenario, of run: TrialRun, until deadline: ContinuousClock.Instant?
+  )
     throws
   {
     var result = try Run(plain).perform(rendersReport: true, progress: { _ in !Interruption.isRequested })
@@ -211,12 +227,16 @@ final class ScenarioTrials {
     let files = try RunStore(root: root).keep(
       result, summary, rendersReport: result.events <= Run.maxRenderedEvents)
     finding.reproduction = .init(result)
-    finding.reproduction?.runName = files.pathParts.last
+    finding.reproduction?.source = .init(run: run.number, text: ScenarioWriter.yaml(plain))
+    if result.events <= Run.maxRenderedEvents {
+      campaign.written.reports[finding.fileName] = relativePath("\(files)/\(HTMLReportFile.name)", from: directory)
+    }
     if symptom.detail != nil { finding.reproduction?.evidence = [] }
   }
 
   private func write(_ scenario: Scenario, as name: String, comment: String) throws {
     let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: directory)
     try OutputFile.write(text.utf8, to: "\(directory)/\(name)", what: "scenario")
+    campaign.written.commands[name] = Invocation.command(["run", "\(directory)/\(name)"])
   }
 }

@@ -44,6 +44,15 @@ struct TrialPlan: Codable {
   }
 }
 
+/// The files that the running command has written. A report suggests no others, because an untrusted project may have
+/// shipped them.
+struct WrittenFiles {
+  /// The command that runs each scenario, keyed by file name.
+  var commands: [String: String] = [:]
+  /// The HTML report of each finding, relative to the output directory and keyed by `KnownFinding.fileName`.
+  var reports: [String: String] = [:]
+}
+
 /// The stored runs and findings of one scenario of `hunt` or `crashes`.
 struct StoredTrials {
   var plan: TrialPlan { didSet { tellLedger() } }
@@ -101,13 +110,13 @@ struct StoredTrials {
 
   // MARK: Report
 
-  func report(path: String, in results: ResultSet) throws -> HuntReport.Scenario {
+  func report(path: String, in results: ResultSet, _ written: WrittenFiles) throws -> HuntReport.Scenario {
     var report = HuntReport.Scenario(name: scenario, path: path)
     let runs = ledger.runs.filter { $0.number > 0 }
     report.runs = Dictionary(runs.map { ($0.record.verdict.rawValue, 1) }, uniquingKeysWith: +)
     report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario))
     report.profile = HuntReport.Profile(runs.flatMap { $0.record.usage ?? [] })
-    report.findings = ledger.report.map { describe($0.finding, $0.entry, in: results.directory) }
+    report.findings = ledger.report.map { describe($0.finding, $0.entry, written) }
     report.notices = plan.notices + report.tested.matrix.leakNotices
     if let count = plan.remainingExperiments, count > 0 {
       report.notices.append(
@@ -120,8 +129,7 @@ struct StoredTrials {
     if let trials = plan.crashes?.trials, runs.count < trials {
       report.notices.append("\(trials - runs.count) of the \(trials) trials were not run.")
     }
-    report.inconclusiveExample =
-      inconclusiveRuns.isEmpty ? nil : command(running: inconclusiveFileName, in: results.directory)
+    report.inconclusiveExample = written.commands[inconclusiveFileName]
     let hasFailed = report.findings.contains(where: \.verdict.isFailure)
     let failsWithoutFaults = hasFailed && ledger.runs.contains { $0.number == 0 }
     report.inconclusiveReasons = failsWithoutFaults ? [] : inconclusiveReasons(runs, report, hasFailed: hasFailed)
@@ -130,11 +138,7 @@ struct StoredTrials {
     return report
   }
 
-  private func command(running file: String, in directory: String) -> String? {
-    CommandResolver.exists("\(directory)/\(file)") ? Invocation.command(["run", "\(directory)/\(file)"]) : nil
-  }
-
-  private func describe(_ finding: KnownFinding, _ entry: HuntReport.Finding, in directory: String)
+  private func describe(_ finding: KnownFinding, _ entry: HuntReport.Finding, _ written: WrittenFiles)
     -> HuntReport.Finding
   {
     var entry = entry
@@ -143,17 +147,15 @@ struct StoredTrials {
       entry.note = "Not rechecked, because the scenario no longer allows its faults."
     }
     guard let reproduction = finding.reproduction else { return entry }
-    entry.reproduce = command(running: finding.fileName + ".yaml", in: directory)
-    // The store may come from an untrusted cache.
-    if let name = reproduction.runName, name.allSatisfy({ $0.isHexDigit || $0 == "-" }), !scenario.contains("/") {
-      let report = "\(finding.fileName)/\(scenario)/\(name)/report.html"
-      entry.report = CommandResolver.exists("\(directory)/\(report)") ? report : nil
-    }
+    entry.reproduce = written.commands[finding.fileName + ".yaml"]
+    entry.report = written.reports[finding.fileName]
     if !reproduction.isDeterministic {
       entry.note = "The failure did not reproduce."
       entry.reproduce = entry.reproduce.map { $0 + " --twice" }
     } else if !finding.isShrunk, finding.status == .open, entry.verdict == .violation {
       entry.note = "Shrinking timed out. Rerun the command to continue, or use `shrink`."
+    } else if entry.reproduce == nil, entry.verdict == .violation {
+      entry.note = "Rerun `\(ledger.command)` to get a scenario that reproduces it."
     }
     return entry
   }
@@ -246,11 +248,15 @@ extension ResultSet {
 }
 
 extension HuntReport {
-  /// Builds the report of a stored `hunt` or `crashes`.
-  package init(_ results: ResultSet) throws {
+  /// Builds the report of a stored `hunt` or `crashes`, which suggests no files.
+  package init(_ results: ResultSet) throws { try self.init(results, WrittenFiles()) }
+
+  init(_ results: ResultSet, _ written: WrittenFiles) throws {
     let failed = try results.notes(FailedBaseline?.self, FailedBaseline.category, of: nil).compactMap(\.self)
     let sets = try results.sets().map(\.set).filter { set in !failed.contains { $0.scenario == set.scenario } }
-    let tested = try sets.map { try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results) }
+    let tested = try sets.map {
+      try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results, written)
+    }
     self.init(
       command: try results.kind().rawValue, version: sets.map(\.version).distinct.joined(separator: ", "),
       scenarios: tested + failed.map(\.report))

@@ -1,6 +1,7 @@
 import FaultlineArtifacts
 import FaultlineConsole
 import FaultlineExecutor
+import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineRunner
@@ -23,6 +24,7 @@ package struct Sweep {
 
   package func run() throws -> (results: ResultSet, stop: Executor.Stop) {
     let store = try CampaignStore(.sweep, options)
+    if grid.isUntrusted { try rejectForeignOutput(in: store.results) }
     let sets = try zip(grid.sets, grid.pointsWithProcesses).map { plan, points in
       try store.enter(plan, SystemUnderTest(points, at: plan.path, outputs: options.outputs))
     }
@@ -51,6 +53,18 @@ package struct Sweep {
     }
     if continues { options.log(stop) }
     return (store.results, stop)
+  }
+
+  /// Leaves nothing that the summary would suggest, but that this command does not write.
+  private func rejectForeignOutput(in results: ResultSet) throws {
+    let names = grid.sets.map(\.scenario)
+    if let other = try results.sets().map(\.set.scenario).first(where: { !names.contains($0) }) {
+      throw CommandError(
+        .badInput,
+        "\(options.directory): found results of \(quoted(other)); expected only those of the untrusted project. "
+          + "Choose another directory with --out, or discard them with --fresh")
+    }
+    for name in names { try SweepFailureStore(in: options.directory).remove(scenario: name) }
   }
 
   private func announce(requested: Int, left: Int) {

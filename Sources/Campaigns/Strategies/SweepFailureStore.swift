@@ -5,6 +5,7 @@ import FaultlineRun
 import FaultlineRunner
 import FaultlineStore
 import FaultlineSystem
+import Foundation
 
 /// Stores the artifacts and HTML report of one run per distinct failure in `DIR/failures`. A sweep collects no
 /// spans and renders no reports, so these runs are replayed after it finishes.
@@ -23,6 +24,13 @@ package struct SweepFailureStore {
     guard !digest.isEmpty else { return nil }
     let directory = store.directory(scenario: scenario, seed: UInt64(clamping: seed), digest: digest)
     return directory.isDirectory ? directory : nil
+  }
+
+  /// Removes the artifacts of a scenario, so that `keep` generates them again.
+  func remove(scenario: String) throws {
+    let directory = "\(store.root)/\(scenario)"
+    try ConfinedPath(directory).rejectSymlinks()
+    if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
   }
 
   package func keep(_ summary: SweepSummary, of grid: SweepGrid, _ options: CampaignOptions) throws {

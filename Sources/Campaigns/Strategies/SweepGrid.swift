@@ -25,6 +25,9 @@ package struct SweepGrid {
   /// For each element of `sets`, the scenarios of the grid points that start real processes.
   private(set) var pointsWithProcesses: [[Scenario]] = []
 
+  /// Whether a scenario comes from an untrusted project, which may also have supplied the output directory.
+  var isUntrusted: Bool { pointsWithProcesses.joined().contains { $0.privileges != nil } }
+
   package init() {}
 
   /// Reads the scenarios and expands their grids.
@@ -117,7 +120,7 @@ package struct SweepGrid {
     if scenario.sweep?.variations.isEmpty == true { scenario.sweep = nil }
     let text = ScenarioWriter.yaml(scenario)
     // The paths of an untrusted `sweep.vary` are already relative to the working directory.
-    let isTrusted = (scenario.cluster.program.settings as? any SandboxedSettings)?.privileges == nil
+    let isTrusted = scenario.privileges == nil
     var planned: [PlannedSet.Point] = []
     for (number, (point, pointText)) in zip(grid, texts.isEmpty ? [text] : texts).enumerated() {
       let varied = point.map { isTrusted ? $0.argument(forScenarioAt: file.path, point: pointText) : $0.text }

@@ -4,6 +4,9 @@ import FaultlineHTML
 import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarioLanguage
+import FaultlineScenarios
 import FaultlineStore
 import FaultlineSystem
 import FaultlineText
@@ -56,6 +59,7 @@ final class TrialCampaign {
   let findingOptions: FindingOptions
   /// The entries of the findings file.
   let listed: [KnownFinding]
+  var written = WrittenFiles()
   private let listPath: String
   private let files: [ScenarioFile]
   /// The names of the scenarios that have no runs.
@@ -80,7 +84,7 @@ final class TrialCampaign {
     else {
       throw CommandError(.badInput, "\(listPath): cannot read the findings file; create it with --update-findings")
     }
-    listed = try Self.readList(listPath)
+    listed = try Self.readList(listPath, for: files)
     if findingOptions.updatesFile { try OutputFile.prepare(listPath) }
     var options = options
     options.workers.retriesCrashes = true
@@ -94,7 +98,16 @@ final class TrialCampaign {
     }
   }
 
-  private static func readList(_ path: String) throws -> [KnownFinding] {
+  /// Whether a file beside the scenarios may be read. In an untrusted project, a symlink can lead to any host file.
+  private static func mayRead(_ path: String, for files: [ScenarioFile]) -> Bool {
+    !HostFile(path).isSymlink || files.allSatisfy { $0.scenario.privileges == nil }
+  }
+
+  private static func readList(_ path: String, for files: [ScenarioFile]) throws -> [KnownFinding] {
+    guard mayRead(path, for: files) else {
+      throw CommandError(
+        .badInput, "\(path): found a symlink; expected a findings file, so pass its target with --findings")
+    }
     var status = stat()
     guard lstat(path, &status) == 0 || errno != ENOENT else { return [] }
     guard let contents = try? Data(contentsOf: URL(fileURLWithPath: path)), !path.isDirectory else {
@@ -156,7 +169,8 @@ final class TrialCampaign {
       name.contains(/\.ya?ml$/) && name != ScenarioFiles.findingsName
         && !files.contains { $0.path.pathParts.last == name }
     }
-    let texts = others.compactMap { try? String(contentsOf: home.appendingPathComponent($0), encoding: .utf8) }
+    let paths = others.map { home.appendingPathComponent($0).path }.filter { Self.mayRead($0, for: files) }
+    let texts = paths.compactMap { try? String(contentsOfFile: $0, encoding: .utf8) }
     // A Compose project is named after its directory.
     let mayExist = { (name: String) in texts.contains { $0.contains(name) || $0.contains("x-faultline") } }
     return open.grouped(by: \.scenario).filter { !mayExist($0.key) }.map { name, findings in
@@ -176,14 +190,14 @@ final class TrialCampaign {
     let lock = findingOptions.updatesFile ? try lockList() : nil
     defer { if let lock { close(lock) } }
     // A hunt in another scenario may have updated the file meanwhile.
-    let others = try Self.readList(listPath).filter { entry in
+    let others = try Self.readList(listPath, for: files).filter { entry in
       !known.contains { $0.id == entry.id && $0.scenario == entry.scenario }
     }
     let list = FindingsFile.text(known + others)
     let copy = "\(options.directory)/\(ScenarioFiles.findingsName)"
     if findingOptions.updatesFile { try OutputFile.write(list.utf8, to: listPath) }
     if resolvedPath(copy) != resolvedPath(listPath) { try OutputFile.write(list.utf8, to: copy) }
-    let all = try HuntReport(results)
+    let all = try HuntReport(results, written)
     var report = HuntReport(
       command: all.command, version: all.version,
       scenarios: all.scenarios.filter { (scenarios + untested).contains($0.name) } + orphans)

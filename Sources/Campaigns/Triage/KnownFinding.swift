@@ -11,12 +11,25 @@ package struct KnownFinding: Codable, Sendable {
     package var faults: [String] = []
     package var evidence: [String] = []
     package var log: [String] = []
-    /// The name of the run's directory below `finding-N/SCENARIO`; nil if the run has no files.
-    package var runName: String?
     /// Whether a second run of the same schedule failed too.
     package var isDeterministic = true
+    /// Nil if the run could not be reproduced.
+    package var source: Source?
 
     package init() {}
+  }
+
+  /// What it takes to write the scenario of a finding again without shrinking it again.
+  package struct Source: Codable, Sendable {
+    /// The number of the run from which the scenario was derived.
+    package let run: Int
+    /// The scenario as YAML. Only its schedule is read, because anyone may have written the store.
+    package let text: String
+
+    package init(run: Int, text: String) {
+      self.run = run
+      self.text = text
+    }
   }
 
   /// The limits on the number of passes that confirm a fix.

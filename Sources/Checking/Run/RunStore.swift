@@ -59,9 +59,11 @@ package struct RunStore: Sendable {
   }
 
   /// Writes a run's files into a temporary directory, which is then renamed. The files of an earlier run with the same
-  /// seed and digest are replaced; other files in its directory are kept.
+  /// seed and digest are replaced.
+  ///
+  /// - Parameter keepsOthers: whether other files in the directory of that run are kept.
   package func write(
-    _ files: [File], scenario: String, seed: UInt64, digest: String
+    _ files: [File], scenario: String, seed: UInt64, digest: String, keepsOthers: Bool = true
   ) throws(WriteError) -> String {
     let destination = directory(scenario: scenario, seed: seed, digest: digest)
     let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
@@ -74,7 +76,7 @@ package struct RunStore: Sendable {
     do {
       try makeDirectory(partial)
       for file in files { try write(file, into: partial) }
-      try keepOthers(from: destination, in: partial, files)
+      if keepsOthers { try keepOthers(from: destination, in: partial, files) }
       try replace(destination, with: partial, old: old)
     } catch {
       try? FileManager.default.removeItem(atPath: partial)

@@ -33,3 +33,11 @@ struct HostView: Hashable {
 
   func shows(_ path: String) -> Bool { paths.contains(where: path.isWithin) }
 }
+
+extension Privileges {
+  /// Returns a test for whether programs with these privileges may read what a path leads to.
+  package func visibility() -> (String) -> Bool {
+    let view = HostView(self)
+    return { allows($0) || Self.resolve($0).map(view.shows) == true }
+  }
+}

@@ -33,7 +33,10 @@ extension RunStore {
         stored[index] = stored[index].gzipped
       }
     }
-    return try write(stored + report, scenario: summary.scenario, seed: summary.seed, digest: summary.digest)
+    // An untrusted project can predict the directory's name, and ship files that `replay` and `report` would find there.
+    return try write(
+      stored + report, scenario: summary.scenario, seed: summary.seed, digest: summary.digest,
+      keepsOthers: result.scenario.privileges == nil)
   }
 
   /// The total size of a run's files, in bytes, above which they are compressed.

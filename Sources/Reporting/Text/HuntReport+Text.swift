@@ -19,10 +19,12 @@ extension HuntReport {
         let outcome =
           finding.runs == 0
           ? "\(scenario.name), \(finding.status)" : "\(scenario.name) \(finding.summary) (\(finding.status))"
-        text += "\n\(finding.mark) \(finding.id) [\(finding.state.rawValue)]: \(outcome).\n"
-        text += details.compactMap { $0.map { "  \($0)\n" } }.joined()
+        // With a line break, a store or a findings file could add a line that looks like a suggested command.
+        let heading = "\(finding.mark) \(finding.id) [\(finding.state.rawValue)]: \(outcome)."
+        text += "\n\(heading.sanitizedLine)\n"
+        text += details.compactMap { $0.map { "  \($0.sanitizedLine)\n" } }.joined()
       }
-      text += scenario.inconclusiveReasons.map { "\n? \($0)\n" }.joined()
+      text += scenario.inconclusiveReasons.map { "\n? \($0.sanitizedLine)\n" }.joined()
     }
     return failuresOnly && verdict == .pass ? text : text + "\n\(headline)\n"
   }
@@ -35,7 +37,7 @@ extension HuntReport {
     }
     lines += scenario.notices
     if let reason = scenario.tested.inconclusive.first {
-      lines.append("Example of the most frequent inconclusive result: \(reason.name).")
+      lines.append("Example of the most frequent inconclusive result: \(reason.name.sanitizedLine).")
       lines += scenario.inconclusiveExample.map { ["  \($0)"] } ?? []
     }
     return lines

@@ -42,6 +42,24 @@ package enum ScenarioReader {
     }
   }
 
+  /// Returns `scenario` with the seed, times, workload, faults and expectations of another one. `text` is untrusted,
+  /// so it has no say in which programs run and what they may access.
+  package static func read(scheduleIn text: String, for scenario: Scenario) throws(ScenarioError) -> Scenario {
+    try TrustBoundary.enclose { () throws(ScenarioError) in
+      guard var tree = try YAMLTree.read(text: ScenarioWriter.yaml(scenario), file: "<scenario>") else {
+        preconditionFailure("a written scenario is not empty")
+      }
+      try tree.admit(isNamedByUser: true)
+      let other = try YAMLTree.read(text: text, file: "<schedule>")
+      for key in ["seed", "duration", "heal_at", "workload", "faults", "expect"] {
+        tree = tree.without(key)
+        if let field = other?.whole.inner(key) { try tree.set(key, at: field.keyLocation, to: field.value) }
+      }
+      var known = FaultCache()
+      return try self.scenario(tree, &known)
+    }
+  }
+
   private static func read(
     checked text: String, file: String, _ settings: [(key: String, value: String)], _ onPoint: (Scenario) -> Void,
     _ guest: (any ProgramSettings.Type)? = nil

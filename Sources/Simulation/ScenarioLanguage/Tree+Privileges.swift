@@ -1,4 +1,5 @@
 import FaultlineLanguage
+import FaultlineScenarios
 import FaultlineSystem
 
 extension Privileges {
@@ -7,6 +8,11 @@ extension Privileges {
     [("read", Format<[String]>.list("paths").schema)])
 
   var written: String { CanonicalYAML.map([("read", CanonicalYAML.list(paths.map(CanonicalYAML.quoted)))]) }
+}
+
+extension Scenario {
+  /// The host access granted to the scenario's untrusted content; nil if all of it is trusted.
+  package var privileges: Privileges? { (cluster.program.settings as? any SandboxedSettings)?.privileges }
 }
 
 extension Tree {
@@ -22,6 +28,12 @@ extension Tree {
     if isCompose {
       boundary.restrict()
       _ = try whole.element(Tree(".", at: location)).hostPath(isGrant: isNamedByUser)
+      // Error messages would quote the symlink's target, which can be any file of the host.
+      if hasComposeName, boundary.privileges?.allows(absolutePath(location.file, in: "")) != true {
+        throw ScenarioError(
+          at: FileLocation(file: location.file),
+          "found a symlink that leaves the project; expected a Compose file, so pass the path of its target")
+      }
     } else if let field = whole.inner("privileges") {
       boundary.restrict()
       let paths = try FieldReader(field.value, name: "privileges", keys: ["read"]).required("read")

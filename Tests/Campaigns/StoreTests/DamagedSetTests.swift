@@ -47,6 +47,7 @@ struct DamagedSetTests {
       ("DELETE FROM points WHERE point = 0", "points are missing"),
       ("DELETE FROM points WHERE point = 1", "a row of runs references a missing row of points"),
       ("DELETE FROM runs WHERE seed = 3", "references a missing row of runs"),
+      ("CREATE TRIGGER undo BEFORE UPDATE ON points BEGIN SELECT RAISE(IGNORE); END", "definition of 'undo'"),
       ("DROP TABLE marks", "table marks is missing"), ("ALTER TABLE runs DROP COLUMN events", "no such column"),
       (
         "UPDATE points SET command = './faultline run x; rm -r y'",
@@ -87,6 +88,24 @@ struct DamagedSetTests {
         let error = #expect(throws: ResultError.self) { try ResultSet.open("\(directory)/part") }
         #expect(error?.description.contains("\(table).\(column) holds X'") == true, "\(table).\(column)")
       }
+    }
+  }
+
+  @Test("A journal cannot make SQLite delete another file")
+  func superJournal() throws {
+    try Sets.within { (directory: String) throws -> Void in
+      try Self.make(directory)
+      let victim = "\(directory)/victim"
+      try Data("x".utf8).write(to: URL(fileURLWithPath: victim))
+      let name = Array(victim.utf8)
+      let magic: [UInt8] = [0xD9, 0xD5, 0x05, 0xF9, 0x20, 0xA1, 0x63, 0xD7]
+      let numbers = [name.count, name.reduce(0) { $0 + Int($1) }].flatMap { number in
+        [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: number >> $0) }
+      }
+      try Data([magic, name, numbers, magic].joined()).write(
+        to: URL(fileURLWithPath: "\(directory)/results.sqlite-journal"))
+      #expect(throws: ResultError.self) { try ResultSet.open(directory) }
+      #expect(FileManager.default.fileExists(atPath: victim))
     }
   }
 

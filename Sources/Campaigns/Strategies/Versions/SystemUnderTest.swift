@@ -1,6 +1,7 @@
 import FaultlineConsole
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineStore
 import FaultlineSystem
@@ -19,6 +20,8 @@ final class SystemUnderTest {
   private let directory: [String]
   private let outputs: OutputPaths
   private let imageDigests: Set<String>
+  /// Whether the programs may read a host path.
+  private let isVisible: (String) -> Bool
   /// The expected metadata stamp of each input file, keyed by absolute path. Used to detect modifications.
   private var stamps: [String: UInt64] = [:]
   /// The paths that the programs under test may modify. A change to one of these files invalidates stored results.
@@ -38,6 +41,8 @@ final class SystemUnderTest {
     self.outputs = OutputPaths(outputs, scenarioDirectory: directory)
     let inputs = ScenarioInputs(of: points, in: directory, outputs: self.outputs)
     imageDigests = inputs.imageDigests
+    let tests: [(String) -> Bool] = Set(points.map(\.privileges)).map { $0?.visibility() ?? { _ in true } }
+    isVisible = { path in tests.contains { $0(path) } }
     version.values = inputs.values.mapValues { value in
       var digest = Digest()
       digest.fold(bytes: Array(value.utf8))
@@ -48,6 +53,9 @@ final class SystemUnderTest {
 
   /// Checks whether the inputs of stored results are unchanged and, if so, merges them into `version`.
   ///
+  /// The store may come with an untrusted project. Paths that its programs cannot read are skipped, because the result
+  /// would reveal their names and confirm guesses of their contents.
+  ///
   /// - Returns: a description of what changed, or nil if the results are valid.
   func resume(from stored: SystemVersion) -> String? {
     var current = SystemVersion()
@@ -55,12 +63,14 @@ final class SystemUnderTest {
     current.values = version.values
     for (key, old) in stored.files {
       let path = path(of: key)
-      guard !outputs.contains(path) else { continue }
+      // A symlink is an input itself, wherever it leads.
+      guard !outputs.contains(path), isVisible(path) || isVisible(path.parentPath) else { continue }
       currentStamps[path] = HostFile(path).stamp
       current.files[key] = fingerprint(of: path, isDenied: old.hasPrefix(Self.denied))
     }
     for (key, old) in stored.listings {
       let path = path(of: key)
+      guard isVisible(path) else { continue }
       let listing = outputs.listing(of: path, names: FileTree.names(in: path))
       current.listings[key] = .init(names: listing.names, outputs: listing.outputs.union(old.outputs))
     }

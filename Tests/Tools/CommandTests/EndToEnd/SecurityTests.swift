@@ -71,6 +71,104 @@ struct SecurityTests {
     #expect(try project.faultline(["run", finding]).errors.contains("/etc/group is outside"))
   }
 
+  /// Creates a project whose service always fails an assertion.
+  private func failingProject() throws -> ComposeProject {
+    try project(script: #"echo '{"assert": "unreachable", "name": "m"}'"#)
+  }
+
+  @Test("A hunt suggests only files that it has written, with the privileges of the Compose file")
+  func plantedFinding() throws {
+    let project = try failingProject()
+    try #require(try project.faultline(hunt).status == 1)
+    let directory = "\(project.directory)/results/hunts/p"
+    let original = try Tool.files(in: directory)["finding-1.yaml"]
+    try project.shell("for file in \(finding) results/hunts/p/finding-1/p/*/*; do echo PLANTED >$file; done")
+    for command in [hunt + ["--no-report"], ["results", "results/hunts/p"]] {
+      let result = try project.faultline(command)
+      #expect(result.status == 1 && !result.text.contains("finding-1"), "\(result.text)")
+    }
+    #expect(try project.faultline(hunt).output.contains("run \(finding)"))
+    let files = try Tool.files(in: directory)
+    #expect(files["finding-1.yaml"] == original && !files.values.contains(Data("PLANTED\n".utf8)))
+  }
+
+  @Test("A sweep suggests neither the commands nor the reports that a project has shipped")
+  func plantedSweep() throws {
+    let project = try failingProject()
+    let sweep = ["sweep", "compose.yaml", "--out", "out"]
+    let directory = "\(project.directory)/out"
+    try #require(try project.faultline(sweep).status == 1)
+    try Tool.query("UPDATE points SET command = 'faultline run PLANTED'", in: directory)
+    try project.shell("for file in out/failures/p/*/*; do echo PLANTED >$file; done")
+    for command in [sweep, ["results", "out"]] {
+      let result = try project.faultline(command)
+      #expect(result.text.contains("run compose.yaml") && !result.text.contains("PLANTED"), "\(result.text)")
+    }
+    #expect(try !Tool.files(in: directory).values.contains(Data("PLANTED\n".utf8)))
+    try Tool.query("UPDATE sets SET scenario = 'other'", in: directory)
+    #expect(try project.faultline(sweep).errors.contains("found results of 'other'"))
+  }
+
+  @Test("A store cannot make a campaign look at host files")
+  func plantedInputs() throws {
+    try Tool.within { outside in
+      let project = try project()
+      let sweep = ["sweep", "compose.yaml", "--out", "out"]
+      try project.shell("touch \(outside)/private")
+      try #require(try project.faultline(sweep).status == 0)
+      let inputs = """
+        {"values": {}, "files": {"\(outside)/private": "guess"}, "listings": {"\(outside)": {"names": [], "outputs": []}}}
+        """
+      try Tool.query(
+        "UPDATE info SET value = '\(inputs)' WHERE name = 'inputs of p'", in: "\(project.directory)/out")
+      let result = try project.faultline(sweep)
+      #expect(result.status == 0 && !result.text.contains("private"), "\(result.text)")
+    }
+  }
+
+  @Test("A run's directory keeps no files that a project has shipped")
+  func plantedRun() throws {
+    let project = try project()
+    try #require(try project.faultline(["run", "compose.yaml"]).status == 0)
+    try project.shell("for run in results/runs/p/*; do touch $run/smallest.yaml; done")
+    try #require(try project.faultline(["run", "compose.yaml"]).status == 0)
+    #expect(try !Tool.files(in: "\(project.directory)/results").keys.contains { $0.hasSuffix("smallest.yaml") })
+  }
+
+  @Test(
+    "No file of a project is read through a symlink that leaves it",
+    arguments: ["findings.yaml", "compose.yaml", "compose.override.yaml", ".env"])
+  func readThroughSymlink(name: String) throws {
+    try Tool.within { outside in
+      let project = try project()
+      try project.shell("echo password CANARY >\(outside)/secret; ln -sf \(outside)/secret \(name)")
+      let result = try project.faultline(hunt)
+      #expect(result.status == 65 && !result.text.contains("CANARY"), "\(result.text)")
+    }
+  }
+
+  @Test(
+    "Only the user can grant a build",
+    arguments: [
+      (["compose.yaml"], false), (["plain.yaml"], false), (["derived.yaml"], false), (["granting.yaml"], true),
+      (["compose.yaml", "--set", "images.a=build"], true),
+    ])
+  func build(arguments: [String], isGranted: Bool) throws {
+    let granting = "compose: compose.yaml\nimages: {a: build}\n"
+    let project = try ComposeProject(
+      "services: {a: {build: {args: [TOKEN]}}}\nx-faultline: {images: {a: build}}",
+      files: [
+        "tools/docker": "#!/bin/sh\ntest $1 = build && echo \"$@\" >built", ".env": "FAULTLINE_BUILDER=docker",
+        "plain.yaml": "compose: compose.yaml", "granting.yaml": granting,
+        "derived.yaml": granting + "privileges: {read: [.]}",
+      ])
+    let result = try project.faultline(
+      ["validate"] + arguments, environment: ["PATH": "\(project.directory)/tools", "TOKEN": "secret"])
+    let built = try? String(contentsOfFile: "\(project.directory)/built", encoding: .utf8)
+    #expect(built?.contains("TOKEN=secret") == (isGranted ? true : nil), "\(result.text)")
+    #expect(isGranted || result.status == 65 && result.errors.contains("--set images.a=build"), "\(result.text)")
+  }
+
   @Test("A service sees no host files, and a client sees no private files")
   func visibleFiles() throws {
     let script = "echo say $(ls -d /scenario/look /scenario/.git /scenario/.env /opt /etc/shadow 2>/dev/null) ."
