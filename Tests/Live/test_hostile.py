@@ -1,7 +1,9 @@
 """Tests that nodes detect and count invalid input, invalid credentials and disk errors without crashing."""
 
+import concurrent.futures
 import contextlib
 import datetime
+import ipaddress
 import os
 import random
 import resource
@@ -9,6 +11,7 @@ import secrets
 import select
 import shutil
 import socket
+import ssl
 import struct
 import time
 
@@ -18,6 +21,10 @@ from conftest import PATHS, Refusal, command, eventually, frame, refusal
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+
+EMPTY_HTTP2_SETTINGS = bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+# The bytes that a client may send before its first request: a fixed string, and its settings.
+MAX_HTTP2_PREFACE = 100
 
 
 def issue(cluster, name, file, days=1, other_names=()):
@@ -160,6 +167,34 @@ def test_wrong_certificates(make, transport):
     assert refusal(cluster.call, "Status", 1) == refusal(cluster.exchange, 1, b"") == "permission_denied"
     cluster.identity = cluster.directory / "client"
     assert cluster.refusals("tls_handshake") >= 3 and cluster.refusals("wrong_name") == 2
+
+
+@pytest.mark.parametrize("name", ["n2", "*"])
+def test_a_server_with_the_right_address_and_the_wrong_name_gets_no_request(make, transport, name):
+    cluster = make(transport, nodes=1, tls=True)
+    issue(cluster, name, "other", other_names=[x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(cluster.directory / "other.pem", cluster.directory / "other.key")
+    context.set_alpn_protocols(["http/1.1" if transport == "http1" else "h2"])
+
+    def overhear(listener):
+        received = b""
+        with listener.accept()[0] as connection, contextlib.suppress(OSError):
+            connection.settimeout(5)
+            with context.wrap_socket(connection, server_side=True) as stream:
+                if transport != "http1":
+                    stream.send(EMPTY_HTTP2_SETTINGS)
+                while data := stream.recv(4096):
+                    received += data
+        return received
+
+    port = cluster.port + 100 * (transport != "grpc")
+    with socket.create_server(("127.0.0.1", port)) as listener, concurrent.futures.ThreadPoolExecutor() as pool:
+        listener.settimeout(60)
+        received = pool.submit(overhear, listener)
+        done = cluster.kv("status", timeout="2s")
+        assert len(received.result()) <= MAX_HTTP2_PREFACE * (transport != "http1")
+    assert done.returncode == 69 and "does not have the name n1" in done.stdout + done.stderr
 
 
 def test_certificates_and_authorities_are_reloaded(make, transport):

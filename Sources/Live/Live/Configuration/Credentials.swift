@@ -4,6 +4,7 @@ import Foundation
 import GRPCNIOTransportHTTP2Posix
 import NIOCore
 import NIOSSL
+import NIOTLS
 import Synchronization
 import X509
 
@@ -61,7 +62,8 @@ final class Credentials: Sendable {
     try reload()
   }
 
-  /// Returns the names in a verified certificate that are used for authorization.
+  /// Returns the names that a verified certificate proves. All transports identify both servers and clients by these
+  /// names alone, and never by an IP address, a wildcard or the common name.
   func names(in certificate: Certificate?) -> [String] {
     certificate.map { access.spiffe?.names(in: $0) ?? $0.dnsNames } ?? []
   }
@@ -90,7 +92,8 @@ final class Credentials: Sendable {
     channel.closeFuture.whenComplete { _ in self.connections.withLock { $0[id] = nil } }
   }
 
-  /// Verifies a server after a successful handshake, because the TLS library checks neither SPIFFE IDs nor CRLs.
+  /// Verifies a server after a successful handshake. The TLS library checks neither SPIFFE IDs nor CRLs, and accepts
+  /// any name if the certificate has the server's IP address, which nodes may share.
   ///
   /// - Precondition: must be called on the channel's event loop.
   func admit(_ channel: any Channel, towards server: String) throws {
@@ -101,6 +104,16 @@ final class Credentials: Sendable {
       throw LiveError(.connectionLost, reason)
     }
     watch(channel, towards: server)
+  }
+
+  /// Calls `admit` when the channel's handshake completes, for a client library that has no callback at that point.
+  ///
+  /// - Precondition: must be called on the channel's event loop.
+  func admitAfterHandshake(_ channel: any Channel, towards server: String) throws {
+    guard tls != nil else { return }
+    let pipeline = channel.pipeline.syncOperations
+    let check = HandshakeCheck { try self.admit(channel, towards: server) }
+    try pipeline.addHandler(check, position: .after(pipeline.handler(type: NIOSSLClientHandler.self)))
   }
 
   /// Verifies the peers of all open connections against the current time, trust bundles and CRLs, and closes the
@@ -130,13 +143,15 @@ final class Credentials: Sendable {
 
   /// Returns the reason a certificate is not currently trusted, or nil if it is trusted.
   private func rejectionReason(of leaf: NIOSSLCertificate, server: String?) -> String? {
-    guard let check = tls?.check else {
-      return Date().timeIntervalSince1970 > Double(leaf.notValidAfter) ? "the peer's certificate has expired" : nil
+    if let check = tls?.check {
+      do {
+        try check.check(leaf: leaf, server: server.flatMap { try access.spiffe?.id(ofNode: $0) })
+      } catch { return "the peer's certificate was rejected: \(error)" }
+    } else if Date().timeIntervalSince1970 > Double(leaf.notValidAfter) {
+      return "the peer's certificate has expired"
     }
-    do {
-      try check.check(leaf: leaf, server: server.flatMap { try access.spiffe?.id(ofNode: $0) })
-      return nil
-    } catch { return "the peer's certificate was rejected: \(error)" }
+    guard let server, !names(in: Certificate(leaf)).contains(server) else { return nil }
+    return "the server's certificate does not have the name \(server)"
   }
 
   // MARK: Files
@@ -171,6 +186,28 @@ final class Credentials: Sendable {
         }
       }
     } catch { throw LiveError(.invalidArgument, "\(files.certificate): TLS cannot use this certificate") }
+  }
+}
+
+/// Runs a check when the TLS handshake completes. If it fails, the later handlers get its error, and no data.
+private final class HandshakeCheck: ChannelInboundHandler {
+  typealias InboundIn = ByteBuffer
+
+  private let check: () throws -> Void
+  private var hasPassed = false
+
+  init(_ check: @escaping () throws -> Void) { self.check = check }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if case .handshakeCompleted? = event as? TLSUserEvent {
+      do { try check() } catch { return context.fireErrorCaught(error) }
+      hasPassed = true
+    }
+    context.fireUserInboundEventTriggered(event)
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    if hasPassed { context.fireChannelRead(data) }
   }
 }
 

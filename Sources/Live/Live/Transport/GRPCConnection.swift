@@ -26,7 +26,7 @@ final class GRPCConnection: Connection {
     try self.init(
       .dns(host: address.host, port: address.port), name: name, credentials.tls?.grpcClient(name) ?? .plaintext,
       credentials.token.map { ["authorization": .string($0.header)] } ?? [:]
-    ) { credentials.watch($0, towards: name) }
+    ) { try credentials.admitAfterHandshake($0, towards: name) }
   }
 
   /// Creates a connection to a TCP address.
@@ -41,12 +41,11 @@ final class GRPCConnection: Connection {
 
   init(
     _ target: any ResolvableTarget, name: String? = nil, _ security: HTTP2ClientTransport.Posix.TransportSecurity,
-    _ metadata: Metadata = [:], opened: (@Sendable (any Channel) -> Void)? = nil
+    _ metadata: Metadata = [:], opened: (@Sendable (any Channel) throws -> Void)? = nil
   ) throws {
     var config = Transport.Config.defaults
     config.channelDebuggingCallbacks.onCreateTCPConnection = { channel in
-      opened?(channel)
-      return channel.eventLoop.makeSucceededVoidFuture()
+      channel.eventLoop.makeCompletedFuture { try opened?(channel) }
     }
     config.http2.authority = name
     config.compression.enabledAlgorithms = .gzip
