@@ -1,13 +1,34 @@
 // swift-tools-version: 6.2
+// Faultline has two configurations. The default one (debug) optimizes only the modules that a typical run spends its
+// time in, and builds quickly. The release configuration optimizes nearly all of them. Both give the same digests.
 import PackageDescription
 
-// Warnings are errors only in Faultline's own CI, so that a new compiler warning cannot break a user's build.
-let settings: [SwiftSetting] =
-  [.enableUpcomingFeature("ExistentialAny")]
-  + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
+/// The modules that the default build optimizes. results/build.md has their costs and gains.
+let hot = [
+  "Base/Primitives", "Base/Telemetry", "Base/Node", "Simulation/Kernel", "Protocols/Raft", "Protocols/RaftHosting",
+  "Checking/RaftChecking", "Programs/RaftKV",
+]
 
-// The launcher script passes the commit. In other builds, `--version` reports it as unknown.
+/// The modules that do no work per event or operation, and that not even a release build optimizes.
+let cold = [
+  "Reporting/Artifacts", "Reporting/Console", "Campaigns/Executor", "Campaigns/Runner", "Campaigns/Triage",
+  "Campaigns/Strategies", "Library/Hunting", "Library/Command", "Checking/HistoryChecking", "Tools/Transcripts",
+  "Tools/Mutants", "Tools/ReferenceExperiments",
+]
+
+/// The modules that a release build optimizes with the branch counts in `Sources/release.profdata`.
+let profiled = [
+  "Base/Primitives", "Simulation/Kernel", "Protocols/Raft", "Protocols/CRDT", "Protocols/Replication",
+  "Protocols/Membership", "Protocols/Routing", "Protocols/ControlLoop", "Programs/RaftKV", "Programs/Mesh",
+  "Programs/Replica", "Checking/RaftChecking",
+]
+
+/// Set by `scripts/record-profile`, which needs an instrumented executable.
+let recordsProfile = Context.environment["FAULTLINE_RECORD_PROFILE"] != nil
+/// Set by the launcher. In other builds, `--version` reports the commit as unknown.
 let commit = Context.environment["FAULTLINE_COMMIT"].flatMap { $0.isEmpty ? nil : $0 }
+/// Warnings are errors only in Faultline's own CI, so that a new compiler warning cannot break a user's build.
+let isCI = Context.environment["FAULTLINE_CI"] != nil
 
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
@@ -39,48 +60,51 @@ func name(of path: String) -> String {
   return module(path.hasPrefix("Programs/") ? directory + "Program" : directory)
 }
 
-/// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
-let unoptimized = [
-  "Reporting/Artifacts", "Reporting/Console", "Campaigns/Executor", "Campaigns/Runner", "Campaigns/Triage",
-  "Campaigns/Strategies",
-  "Library/Hunting", "Library/CommandCore", "Library/Command",
-  "Checking/HistoryChecking", "Tools/Transcripts", "Tools/Mutants", "Tools/ReferenceExperiments",
-]
+func frontend(_ flags: String...) -> [String] { flags.flatMap { ["-Xfrontend", $0] } }
 
-/// The modules that do the work of each simulated event. `./faultline pgo` records how often their branches are taken.
-let profiled = [
-  "Base/Primitives", "Simulation/Kernel", "Protocols/Raft", "Protocols/CRDT", "Protocols/Replication",
-  "Protocols/Membership", "Protocols/Routing", "Protocols/ControlLoop", "Programs/RaftKV", "Programs/Mesh",
-  "Programs/Replica", "Checking/RaftChecking",
-]
-
-/// `use` or `record`. Only the launcher script sets it, so dependent packages get no profile and no internal flags.
-let profileMode = Context.environment["FAULTLINE_PROFILE"]
-let recordsProfile = profileMode == "record"
-/// Whether the launcher builds the default test suite, which omits long seed ranges and end-to-end tests.
-let buildsQuickTests = Context.environment["FAULTLINE_TESTS"] == "quick"
-/// The test targets that `./faultline test AREA...` builds; empty for all of them.
-let testAreas = (Context.environment["FAULTLINE_TEST_AREAS"] ?? "").split(separator: " ").map { "\($0)Tests" }
-
-/// The flags with which a release build optimizes a module. results/benchmarks.md has their gains.
-func optimization(of path: String) -> [String] {
-  if unoptimized.contains(path) { return ["-Onone"] }
-  // The replicated types are generic, and other modules can specialize only what they see.
-  var flags = ["Protocols/CRDT", "Protocols/Replication"].contains(path) ? ["-cross-module-optimization"] : []
+func debugFlags(of path: String) -> [String] {
+  // One job for each module takes 40 % less time than one for each batch of files.
+  var flags = ["-wmo", "-disable-batch-mode", "-num-threads", "1", "-index-ignore-system-modules"]
   #if compiler(>=6.3)
-  guard profileMode != nil, profiled.contains(path) else { return flags }
+  // These save a fifth of the time. In a release build, the compiler still verifies its own output.
+  flags += frontend("-enable-single-module-llvm-emission", "-sil-verify-none", "-disable-llvm-verify")
+  #endif
+  // The optimizer removes most variables, and describing the others to a debugger would slow it down.
+  if hot.contains(path) { flags += ["-O"] + frontend("-gline-tables-only") }
+  return flags
+}
+
+/// results/benchmarks.md has the gains of these flags.
+func releaseFlags(of path: String) -> [String] {
+  // Debug information makes the build slower. Backtraces have function names without it.
+  var flags = frontend("-gnone")
+  if cold.contains(path) { flags += ["-Onone"] }
+  // The replicated types are generic, and other modules can specialize only what they see.
+  if ["Protocols/CRDT", "Protocols/Replication"].contains(path) { flags += ["-cross-module-optimization"] }
+  #if compiler(>=6.3)
+  guard profiled.contains(path) else { return flags }
   let profile = "\(Context.packageDirectory)/Sources/release.profdata"
-  flags += ["-Xfrontend", recordsProfile ? "-ir-profile-generate" : "-ir-profile-use=\(profile)"]
+  flags += frontend(recordsProfile ? "-ir-profile-generate" : "-ir-profile-use=\(profile)")
   // Otherwise the compiler keeps the objects that it has made with another profile.
-  flags += ["-Xfrontend", "-disable-incremental-llvm-codegen"]
+  flags += frontend("-disable-incremental-llvm-codegen")
   // LLVM inlines hot calls only within one of its modules, and otherwise has one for each file.
-  flags += ["-Xfrontend", "-enable-single-module-llvm-emission"]
+  flags += frontend("-enable-single-module-llvm-emission")
   // Otherwise the names of private functions in the profile contain the directory of the build.
   flags += ["-Xllvm", "-static-func-full-module-prefix=false"]
   // With the default threshold, the checker is too large to be inlined into the event loop, which costs 4 %.
   if path == "Programs/RaftKV" { flags += ["-Xllvm", "-hot-callsite-threshold=12000"] }
   #endif
   return flags
+}
+
+func settings(of path: String) -> [SwiftSetting] {
+  [
+    .enableUpcomingFeature("ExistentialAny"),
+    // Otherwise the compiler checks every module twice, once for its interface and once for its code.
+    .unsafeFlags(["-no-emit-module-separately-wmo"]),
+    .unsafeFlags(debugFlags(of: path), .when(configuration: .debug)),
+    .unsafeFlags(releaseFlags(of: path), .when(configuration: .release)),
+  ] + (isCI ? [.treatAllWarnings(as: .error)] : [])
 }
 
 /// Declares a library target.
@@ -93,8 +117,12 @@ func target(
 ) -> Target {
   .target(
     name: name(of: path), dependencies: own(directories) + products, path: "Sources/\(path)", exclude: exclude,
-    resources: embeds.map { .embedInCode($0) },
-    swiftSettings: settings + [.unsafeFlags(optimization(of: path), .when(configuration: .release))])
+    resources: embeds.map { .embedInCode($0) }, swiftSettings: settings(of: path))
+}
+
+/// Declares a C target, which is optimized in both configurations.
+func cTarget(_ path: String, _ settings: [CSetting] = []) -> Target {
+  .target(name: name(of: path), path: "Sources/\(path)", cSettings: [.unsafeFlags(["-O2"])] + settings)
 }
 
 func program(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
@@ -106,23 +134,17 @@ func program(_ directory: String, _ directories: String, exclude: [String] = [])
 
 func executable(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   .executableTarget(
-    name: module(directory), dependencies: own(directories) + [arguments],
-    path: "Sources/Tools/\(directory)", exclude: exclude, swiftSettings: settings,
+    name: module(directory), dependencies: own("CCommit \(directories)") + [arguments],
+    path: "Sources/Tools/\(directory)", exclude: exclude, swiftSettings: settings(of: "Tools/\(directory)"),
     linkerSettings: recordsProfile ? [.unsafeFlags(["-profile-generate"])] : [])
 }
 
-/// Declares a test target.
-///
-/// - Parameter simulates: whether the test code has hot loops. Only such targets are optimized, and only for long seed
-///   ranges: otherwise the optimizer takes more time than it saves.
-func tests(
-  _ path: String, _ directories: String, _ products: [Target.Dependency] = [], exclude: [String] = [],
-  simulates: Bool = false
-) -> Target {
+func tests(_ path: String, _ directories: String, exclude: [String] = []) -> Target {
   .testTarget(
-    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own("TestTraits \(directories)") + products,
+    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own("TestTraits \(directories)"),
     path: "Tests/\(path)Tests", exclude: exclude,
-    swiftSettings: settings + (simulates && !buildsQuickTests ? [] : [.unsafeFlags(["-Onone"])]))
+    // Optimizing the tests would take more time than it saves. Their macros expand to a lot of debug information.
+    swiftSettings: settings(of: "Tests") + [.unsafeFlags(["-Onone"] + frontend("-gline-tables-only"))])
 }
 
 // The layers, from the bottom up. docs/internals/architecture.md explains them.
@@ -176,8 +198,8 @@ let checking: [Target] = [
 ]
 
 let host: [Target] = [
-  .target(name: module("CTracer"), path: "Sources/Host/CTracer"),
-  .target(name: module("CClients"), path: "Sources/Host/CClients"),
+  cTarget("Host/CTracer"),
+  cTarget("Host/CClients"),
   target("Host/Processes", "Primitives Language Node System Sockets Storage Engine Scenarios CTracer"),
   target("Host/Machine", "Compression Processes Healing Groups ScenarioLanguage CClients", exclude: ["Clients"]),
   target("Host/Compose", "Primitives Language System Workloads ScenarioLanguage Processes"),
@@ -193,14 +215,11 @@ let programs: [Target] = [
 
 let reporting: [Target] = [
   target("Reporting/Text", "Primitives Telemetry Node System Engine Histories Outcomes"),
-  .target(name: module("CPage"), path: "Sources/Reporting/CPage"),
+  cTarget("Reporting/CPage"),
   target("Reporting/HTML", "Text CPage", exclude: ["Page"]),
   target("Reporting/Statistics", "Outcomes"),
   target("Reporting/Observability", "Run Text Statistics Artifacts"),
-  .target(
-    name: module("CCommit"), path: "Sources/Reporting/CCommit",
-    cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
-  target("Reporting/Artifacts", "CCommit Run Text HTML"),
+  target("Reporting/Artifacts", "Run Text HTML"),
   target("Reporting/Console", "Run Text"),
 ]
 
@@ -222,7 +241,7 @@ let liveClusters: [Target] = [
   // Generated by api/generate.
   .target(
     name: module("LiveProtocol"), dependencies: [live("SwiftProtobuf", "swift-protobuf")],
-    path: "Sources/Live/LiveProtocol"),
+    path: "Sources/Live/LiveProtocol", swiftSettings: settings(of: "Live/LiveProtocol")),
   target(
     "Live/Live", "SQL Observability LiveHost LiveProtocol Identity Certificates",
     [
@@ -238,19 +257,17 @@ let library: [Target] = [
   target("Library/Faultline", "Hosted Artifacts"),
   target("Library/Testing", "Faultline"),
   target("Library/Hunting", "Faultline Triage"),
-  target("Library/CommandCore", "Runner", [arguments]),
-  target(
-    "Library/Command", "CommandCore Faultline Strategies Observability Recordings HistoryChecking Policies",
-    [arguments]),
+  target("Library/Command", "Faultline Strategies Observability Recordings HistoryChecking", [arguments]),
 ]
 
 let tools: [Target] = [
+  // Only executables depend on it, so that a new commit does not recompile any library.
+  cTarget("Tools/CCommit", commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
   target(
     "Tools/IncludedPrograms",
     "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram Machine Compose"
   ),
   executable("Main", "Command IncludedPrograms"),
-  executable("Starter", "CommandCore RaftKVProgram"),
   executable("LiveCommand", "Command IncludedPrograms Live"),
   target("Tools/Transcripts", "Primitives Raft"),
   target("Tools/ReferenceExperiments", "RaftKVProgram Run Text Executor Statistics"),
@@ -272,20 +289,20 @@ let allTests: [Target] = [
   tests("Protocols/Sockets", "Sockets"),
   tests("Protocols/Identity", "Identity IdentityProgram"),
   tests("Protocols/RPC", "RPC"),
-  tests("Protocols/Raft", "Raft Transcripts", exclude: ["Transcripts"], simulates: true),
-  tests("Protocols/CRDT", "CRDT Replication", simulates: true),
-  tests("Protocols/Membership", "Membership", simulates: true),
+  tests("Protocols/Raft", "Raft Transcripts", exclude: ["Transcripts"]),
+  tests("Protocols/CRDT", "CRDT Replication"),
+  tests("Protocols/Membership", "Membership"),
   tests("Protocols/ControlLoop", "ControlLoop"),
   tests("Protocols/Healing", "Healing"),
-  tests("Protocols/Routing", "Routing", simulates: true),
+  tests("Protocols/Routing", "Routing"),
   tests("Protocols/Storage", "Storage"),
-  tests("Simulation/Workloads", "Workloads", simulates: true),
-  tests("Simulation/Kernel", "Kernel", simulates: true),
-  tests("Simulation/Engine", "Engine", simulates: true),
+  tests("Simulation/Workloads", "Workloads"),
+  tests("Simulation/Kernel", "Kernel"),
+  tests("Simulation/Engine", "Engine"),
   tests("Host/Processes", "Processes", exclude: ["Programs"]),
   tests("Host/Machine", "Machine"),
   tests("Programs/Programs", "TestSupport"),
-  tests("Programs/Checkers", "TestSupport", simulates: true),
+  tests("Programs/Checkers", "TestSupport"),
   tests("Simulation/Scenarios", "TestSupport"),
   tests("Checking/Run", "TestSupport Strategies"),
   tests("Reporting/Telemetry", "TestSupport Observability"),
@@ -293,9 +310,9 @@ let allTests: [Target] = [
   tests("Reporting/HTML", "HTML Mutants"),
   tests("Campaigns/Store", "SQL Store"),
   tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
-  tests("Library/Faultline", "Faultline Testing Hunting", simulates: true),
-  // Runs the built programs.
-  tests("Tools/Command", "Primitives", exclude: ["Programs"] + (buildsQuickTests ? ["EndToEnd"] : [])),
+  tests("Library/Faultline", "Faultline Testing Hunting"),
+  // Runs the built executables. The package in Tests/EndToEnd has the slow tests of this kind.
+  tests("Tools/Command", "Primitives"),
   tests("Tools/Mutants", "Mutants"),
   tests("Tools/ReferenceExperiments", "TestSupport ReferenceExperiments"),
   // Reads the sources.
@@ -325,49 +342,18 @@ func withIndirectDependencies(_ targets: [Target]) -> [Target] {
   return targets
 }
 
-/// Returns the targets that the selected test areas need. SwiftPM has no option to build only some test targets.
-func selected(from targets: [Target]) -> [Target] {
-  guard !testAreas.isEmpty else { return targets }
-  let runsExecutables = testAreas.contains("CommandTests")
-  let roots = targets.filter { testAreas.contains($0.name) || runsExecutables && $0.type == .executable }
-  let needed = Set(roots.map(\.name) + roots.flatMap(dependencyNames))
-  return targets.filter { needed.contains($0.name) }
-}
-
-/// Turns off the optimizer for all modules that the starter executable does not need.
-///
-/// The launcher asks for this until the complete executable is first needed. The default tests then reuse the starter's
-/// modules, and compile the others four times as fast.
-func optimizeOnlyStarter(in targets: [Target]) {
-  let starter = targets.filter { $0.name == module("Starter") }
-  var optimized = Set(starter.flatMap(dependencyNames))
-  // `run` parses each scenario only once, unlike sweeps and hunts.
-  optimized.remove(module("ScenarioLanguage"))
-  // The control loop runs about once per virtual second.
-  optimized.subtract(["ControlLoop", "Policies", "Healing", "CRDT"].map(module))
-  for target in targets where target.swiftSettings != nil && !optimized.contains(target.name) {
-    target.swiftSettings = settings + [.unsafeFlags(["-Onone"])]
-  }
-}
-
 let layers = [
   base, protocols, simulation, checking, host, programs, reporting, campaigns, liveClusters, library, tools,
   allTests,
 ]
-let allTargets = withIndirectDependencies(layers.flatMap { $0 })
-if Context.environment["FAULTLINE_OPTIMIZE"] == "starter" { optimizeOnlyStarter(in: allTargets) }
-let targets = selected(from: allTargets)
-let targetNames = Set(targets.map(\.name))
 
-let executables: [Product] = [
-  ("faultline", "Main"), ("faultline-starter", "Starter"), ("faultline-live", "LiveCommand"),
-  ("faultline-lab", "Lab"),
-].filter { targetNames.contains(module($1)) }.map { .executable(name: $0, targets: [module($1)]) }
+let executables: [Product] = [("faultline", "Main"), ("faultline-live", "LiveCommand"), ("faultline-lab", "Lab")]
+  .map { .executable(name: $0, targets: [module($1)]) }
 
 let libraries: [Product] = [
   "Faultline", "Testing", "Hunting", "Command", "IncludedPrograms", "Raft", "ControlLoop", "Replication",
   "Certificates", "Live",
-].map(module).filter(targetNames.contains).map { .library(name: $0, targets: [$0]) }
+].map(module).map { .library(name: $0, targets: [$0]) }
 
 let package = Package(
   name: "faultline",
@@ -393,6 +379,6 @@ let package = Package(
     .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
   ],
-  targets: targets,
+  targets: withIndirectDependencies(layers.flatMap { $0 }),
   swiftLanguageModes: [.v6]
 )

@@ -5,7 +5,7 @@ inputs:
     description: A scenario, a directory of scenarios, or a Compose file.
     required: true
   wheel:
-    description: The path or URL of the wheel built by `./faultline release`.
+    description: The path or URL of the wheel built by `scripts/package`.
     required: true
   hunt:
     description: How long to fuzz fault schedules, such as 5m, including shrinking. Without it, the scenario runs with its own faults.

@@ -148,6 +148,7 @@ nav:
       - results/reference-experiments.md
       - results/benchmarks.md
       - results/build.md
+      - results/gates.md
       - results/live.md
       - results/mesh.md
       - results/healing-raft.md

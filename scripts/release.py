@@ -1,7 +1,7 @@
 """Completes the release archive and builds the wheel. Usage: release.py ARCHIVE OUT
 
 Adds the Python sources and the third-party notices to the unpacked archive in the directory ARCHIVE, and writes the
-wheel to the directory OUT. `./faultline release` calls this script.
+wheel to the directory OUT. `scripts/package` calls this script.
 """
 
 import pathlib

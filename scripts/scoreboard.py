@@ -246,6 +246,18 @@ HASHICORP_SYSTEM = System(
         Bug("hashicorp-697", f"{HASHICORP}/697", "its installs changed"),
     ],
 )
+CONSUL = System(
+    "consul",
+    ("autopilot/consul",),
+    [
+        Bug(
+            "consul-8118",
+            "https://github.com/hashicorp/consul/issues/8118",
+            "available violated",
+            control=("`min_quorum`", f"{SERVER}.environment.MIN_QUORUM=3"),
+        )
+    ],
+)
 
 
 def catalog(directory):
@@ -292,6 +304,7 @@ def unseen_systems(key):
 BOARDS = {
     "known": lambda: KNOWN_SYSTEMS,
     "hashicorp": lambda: [HASHICORP_SYSTEM],
+    "autopilot": lambda: [CONSUL],
     "planted": planted_systems,
     "windows": window_systems,
     "unseen": lambda: unseen_systems("invariants"),
@@ -354,6 +367,11 @@ def stored_runs(store, skipped):
         return []
 
 
+def failure_text(sentence, record):
+    """Returns the text of a stored run that the pattern of a bug is matched against."""
+    return " ".join([sentence, *json.loads(record)["schedule"]["faults"]])
+
+
 def hunt_directory(system, mode, seed):
     return arguments.out.resolve() / f"{system.name}-{mode}-{seed}"
 
@@ -414,8 +432,7 @@ def hunt(system, mode, seed, seconds, bugs):
                 state["runs"] += 1
                 state["seconds"] = seconds_in_runs + cpu_seconds(process)
                 if verdict == "violation":
-                    faults = json.loads(record)["schedule"]["faults"]
-                    state["failures"].append([state["seconds"], point, " ".join([sentence, *faults])])
+                    state["failures"].append([state["seconds"], point, failure_text(sentence, record)])
         process.send_signal(signal.SIGINT)
         process.wait()
     times.write_text(json.dumps(state))

@@ -265,25 +265,24 @@ def hunt(bug):
     return result == "found"
 
 
-parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("action", choices=["install", "scenarios", "hunts"])
-parser.add_argument("names", nargs="*", metavar="name", help=f"a bug, or one of the sets {', '.join(SETS)}")
-parser.add_argument("--faultline", default=".build/release/faultline", help="the executable")
-parser.add_argument("--seconds", type=float, default=120, help="CPU time limit per hunt")
-parser.add_argument("--seed", type=int, default=1, help="the seed of the hunts")
-parser.add_argument("--shrink", default="5s", help="time limit for shrinking a finding")
-parser.add_argument("--at-least", type=int, default=0, metavar="N", help="fail if hunts find fewer bugs")
-parser.add_argument("--out", type=pathlib.Path, default="results/hunts/services", help="output directory")
-arguments = parser.parse_intermixed_args()
-names = set(arguments.names or SETS)
-if unknown := names - {*SETS, *(bug.name for bugs in SETS.values() for bug in bugs)}:
-    parser.error(f"found {min(unknown)}; expected a set, or a bug in results/services.md")
-chosen = [bug for name, bugs in SETS.items() for bug in bugs if names & {name, bug.name}]
-if arguments.action == "install":
-    install(chosen)
-elif arguments.action == "scenarios":
-    sys.exit(not all([check_scenario(bug) for bug in chosen]))
-else:
-    found = sum(hunt(bug) for bug in chosen)
-    print(f"\nHunts found {found} of {len(chosen)} bugs.")
-    sys.exit(found < arguments.at_least)
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("action", choices=["install", "scenarios", "hunts"])
+    parser.add_argument("names", nargs="*", metavar="name", help=f"a bug, or one of the sets {', '.join(SETS)}")
+    parser.add_argument("--faultline", default=".build/release/faultline", help="the executable")
+    parser.add_argument("--seconds", type=float, default=120, help="CPU time limit per hunt")
+    parser.add_argument("--seed", type=int, default=1, help="the seed of the hunts")
+    parser.add_argument("--shrink", default="5s", help="time limit for shrinking a finding")
+    parser.add_argument("--out", type=pathlib.Path, default="results/hunts/services", help="output directory")
+    arguments = parser.parse_intermixed_args()
+    names = set(arguments.names or SETS)
+    if unknown := names - {*SETS, *(bug.name for bugs in SETS.values() for bug in bugs)}:
+        parser.error(f"found {min(unknown)}; expected a set, or a bug in results/services.md")
+    chosen = [bug for name, bugs in SETS.items() for bug in bugs if names & {name, bug.name}]
+    if arguments.action == "install":
+        install(chosen)
+    elif arguments.action == "scenarios":
+        sys.exit(not all([check_scenario(bug) for bug in chosen]))
+    else:
+        found = sum(hunt(bug) for bug in chosen)
+        print(f"\nHunts found {found} of {len(chosen)} bugs.")

@@ -9,7 +9,7 @@ jobs:
     container: swift:6.3-bookworm
     steps:
       - uses: actions/checkout@v4
-      - run: ./faultline release dist
+      - run: scripts/package dist
       - uses: actions/upload-artifact@v4
         with: {name: release, path: dist}
   attach:

@@ -1,13 +1,14 @@
 """Tests of the wheel, and of the tutorial, the GitHub Action and the pytest plugin that use it."""
 
 import os
+import pathlib
 import re
 import shutil
 import sys
 import zipfile
 
 import pytest
-from conftest import ROOT, call, succeed
+from conftest import FAULTLINE, ROOT, call, succeed
 from ruamel.yaml import YAML
 
 NOTES = "scenarios/servers/notes"
@@ -16,7 +17,8 @@ NOTES = "scenarios/servers/notes"
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory):
     directory = tmp_path_factory.mktemp("dist")
-    succeed(ROOT / "faultline", "release", directory)
+    is_release = pathlib.Path(FAULTLINE).parent.name == "release"
+    succeed(ROOT / "scripts/package", *([] if is_release else ["--debug"]), directory)
     return next(directory.glob("*.whl"))
 
 

@@ -1,9 +1,11 @@
-"""Tests that the scenario runner and the skip plugin fail when they should."""
+"""Tests that the scenario runner, the skip plugin and the regression gates fail when they should."""
 
 import os
 import subprocess
 import sys
 
+import bug_gate
+import instruction_gate
 import pytest
 from conftest import ROOT
 from scenarios import Expectation, expectation, find_problem, install_commands
@@ -68,3 +70,32 @@ def test_a_failed_step_ends_only_its_own_nightly_part():
     assert "== Skipped" not in done.stdout
     assert "== Last" in done.stdout
     assert done.stdout.endswith("FAILED with exit code 1 in step: parts broken\n")
+
+
+@pytest.mark.parametrize("count, passes", [(900, True), (1029, True), (1030, False)])
+def test_three_percent_more_instructions_fail_the_gate(count, passes):
+    assert instruction_gate.compare({"a": count, "b": 5}, {"a": 1000, "b": 5}) == passes
+
+
+def test_a_run_that_fails_has_no_instruction_count():
+    with pytest.raises(SystemExit, match="exited with 1"):
+        instruction_gate.count_instructions("/bin/false", "", "raft/nemesis.yaml")
+
+
+@pytest.mark.parametrize(
+    "regression, code, text",
+    [
+        ("", 0, "found 1 of 1"),
+        ("--set=hunt.ignore_signals=[line]", 1, "not found in 22 runs with the seeds [1, 2, 3]"),
+        ("--no-such-option", 1, "exited with 64"),
+    ],
+)
+def test_the_bug_gate_fails_if_hunts_lose_a_bug(tmp_path, regression, code, text):
+    program, records = tmp_path / "faultline", tmp_path / "records.tsv"
+    program.write_text(f'#!/bin/sh\nset -f\nexec "{ROOT}/faultline" "$@" {regression}\n')
+    program.chmod(0o755)
+    bug_gate.write_records(records, {"windows/line": bug_gate.Record(seed=1, runs=6)})
+    subprocess.run(["sh", ROOT / "scenarios/servers/crashes/build.sh"], check=True)
+    command = [sys.executable, bug_gate.__file__, program, "windows", "--records", records]
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert done.returncode == code and text in done.stdout, done.stdout

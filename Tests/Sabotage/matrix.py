@@ -174,6 +174,9 @@ def main():
     parser.add_argument(
         "--pairwise", action="store_true", help="run a sample with every pair of values, instead of all cells"
     )
+    parser.add_argument(
+        "--seventh", type=int, choices=range(1, 8), help="run only this seventh of the cells, such as the weekday's"
+    )
     parser.add_argument("--list", action="store_true", help="print the cells, and run nothing")
     parser.add_argument(
         "--keep", type=pathlib.Path, help="write the scenarios into this new directory, and keep them"
@@ -188,6 +191,8 @@ def main():
             sys.exit("no cell matches")
         if options.pairwise:
             cells = list(pairwise(cells))
+        if options.seventh:
+            cells = cells[options.seventh - 1 :: 7]
         if options.list:
             return print(*map(" ".join, cells), sep="\n")
         wrong = 0

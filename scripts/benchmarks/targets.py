@@ -76,10 +76,15 @@ def cpu_seconds(command, directory):
     return usage.ru_utime + usage.ru_stime
 
 
+def in_release(name, command):
+    """Makes a launcher's command use the release build, which is the only build of the old commit."""
+    return [*command, "--release"] if name == "new" and command[0] == "./faultline" else command
+
+
 def against_old(out, *command):
     """Returns the speedup of a command at HEAD over the old commit."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        old, new = pool.map(lambda name: cpu_seconds(command, out / name), ["old", "new"])
+        old, new = pool.map(lambda name: cpu_seconds(in_release(name, command), out / name), ["old", "new"])
     print(f"{' '.join(command)}: {old:.1f} CPU s at {OLD}, and {new:.1f} now", file=sys.stderr)
     return old / new
 
@@ -110,6 +115,7 @@ def simulation(out):
         return json.loads(
             output(
                 "./faultline-lab",
+                "--release",
                 "bench",
                 "--format=json",
                 f"--runs={runs}",
@@ -131,7 +137,7 @@ def simulation(out):
 def scenarios(out):
     (out / "mesh.yaml").write_text(MESH)
     for name in ["old", "new"]:
-        output("./faultline", "--version", directory=out / name)
+        output(*in_release(name, ["./faultline", "--version"]), directory=out / name)
     core = str(max(os.sched_getaffinity(0)))
     run = [
         "taskset",
@@ -153,8 +159,9 @@ def scenarios(out):
 
 def live(out):
     def table(*options):
-        program = os.environ.get("FAULTLINE_LIVE", "./faultline-live")
-        lines = output(program, "bench", "--data", out, *options, directory=out / "new").splitlines()
+        lines = output(
+            "./faultline-live", "--release", "bench", "--data", out, *options, directory=out / "new"
+        ).splitlines()
         return [re.split(r"\s*\|\s*", line)[1:-1] for line in lines[2:]]
 
     _, shared = table("--only", "gRPC, one shared client", "--duration", "3s")

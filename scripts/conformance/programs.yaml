@@ -6,7 +6,7 @@ cluster:
   nodes: 1
   program: server
   server:
-    directory: ../../Tests/Tools/CommandTests/Programs
+    directory: ../../Tests/EndToEnd/Programs
     command: |
       set -e
       for name in sockets processes system; do python3 /scenario/$name.py; done

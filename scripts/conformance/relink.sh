@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
-# Links a copy of the release executable, with the tracer recompiled from the C files in SOURCES. This takes
+# Links a copy of the executable BUILT, with the tracer recompiled from the C files in SOURCES. This takes
 # seconds, because no Swift is compiled.
-# Usage: relink.sh SOURCES PROGRAM [CLANG_FLAG...]
+# Usage: relink.sh BUILT SOURCES PROGRAM [CLANG_FLAG...]
 set -euo pipefail
-sources=$1 program=$2 flags=("${@:3}")
-build=${BUILD:-$(dirname "$0")/../../.build}/release
+build=$(dirname "$1") sources=$2 program=$3 flags=("${@:4}")
 objects=$(mktemp -d)
 trap 'rm -rf "$objects"' EXIT
 (cd "$objects" && find "$sources" -name '*.c' -print0 | xargs -0 -P "$(nproc)" -n 8 clang -c -O2 -g -fPIC -Wall -Werror "${flags[@]}")

@@ -5,7 +5,7 @@
                             build passes, and writes scenarios/regressions/ID-CHECKER-NUMBER.yaml
     measure                 shrinks the original failure of every regression again, and prints results/shrink.md
 
-Both use the mutants that `./faultline-lab mutants --build` writes to .build/mutants/bin, and the unmodified build
+Both use the mutants that `./faultline-lab --release mutants --build` writes to .build/mutants/bin, and the unmodified build
 ("core") in .build/release.
 """
 
@@ -29,10 +29,10 @@ SIZE = re.compile(r"([\d,]+) faults?, ([\d,]+) operations?, ([\d,]+) nodes? and 
 
 
 def program(name):
-    found = glob.glob(f"{PROGRAMS}/{name}-*[0-9a-f]") if name != "core" else [f"{ROOT}/.build/release/faultline"]
+    found = glob.glob(f"{PROGRAMS}/{name}-*-release") if name != "core" else [f"{ROOT}/.build/release/faultline"]
     if len(found) != 1:
         sys.exit(
-            f"{PROGRAMS}: found {len(found)} executables for {name}; expected one, from ./faultline-lab mutants --only {name} --build"
+            f"{PROGRAMS}: found {len(found)} executables for {name}; expected one, from ./faultline-lab --release mutants --only {name} --build"
         )
     return found[0]
 
@@ -198,7 +198,7 @@ The median time was {statistics.median(times):.1f} s.
 
 ## Method
 
-    ./faultline-lab mutants --regressions
+    ./faultline-lab --release mutants --regressions
     python3 scripts/mutants/regressions.py measure > results/shrink.md
 
 The scenarios in `scenarios/regressions` come from failures that hunts found in

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks that unit tests catch the mutants in Tests/Mutants/tested. Usage: tested.sh [ID...]
 # The tests named by a patch's `oracle` field must pass without the patch and fail with it. Patches are applied to a
-# copy of the package in .build/tested, which is built in debug mode.
+# copy of the package in .build/tested.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 patches=$PWD/Tests/Mutants/tested
@@ -9,18 +9,17 @@ if [ $# = 0 ]; then
   mapfile -t ids < <(basename -s .patch "$patches"/*.patch)
   set -- "${ids[@]}"
 fi
-export FAULTLINE_TESTS=all
 mkdir -p .build/tested
-rsync --recursive --links --checksum --delete Package.swift Sources Tests scenarios .build/tested
+rsync --recursive --links --checksum --delete Package.swift Sources Tests docs scenarios scripts faultline .build/tested
 cd .build/tested
 
 field() { sed -n "s/^$1: //p" "$patches/$2.patch"; }
-build() { swift build --build-tests -debug-info-format none >build.log 2>&1 || { tail -n 30 build.log; exit 70; }; }
-run() { NO_COLOR=1 timeout 900 .build/debug/faultlinePackageTests.xctest --testing-library swift-testing --filter "$1" >test.log 2>&1; }
+build() { ./faultline test --all --build-only >build.log 2>&1 || { tail -n 30 build.log; exit 70; }; }
+run() { timeout 900 ./faultline test --all --filter "$1" >test.log 2>&1; }
 
 build
 for oracle in $(for id in "$@"; do field oracle "$id"; done | sort -u); do
-  if ! run "$oracle" || ! grep -q '^✔ Test run with [1-9]' test.log; then
+  if ! run "$oracle"; then
     cat test.log
     echo "$oracle does not pass on the unmodified sources"
     exit 1

@@ -22,7 +22,7 @@ package struct Privileges: Hashable, Sendable {
   package func denial(of path: String) -> String {
     let allowed = paths.isEmpty ? "the allowed paths" : paths.joined(separator: ", ")
     return
-      "\(path) is outside of \(allowed); if the project may read it, allow it with --set \(Self.grantKey)=\(path)"
+      "\(path) is outside of \(allowed); if the project may read it, allow it with --set \(Self.grantKey)=\(path.shellQuoted)"
   }
 
   /// The scenario key that grants read access to additional host paths.

@@ -1,6 +1,15 @@
 import Foundation
 
 extension String {
+  /// The string as one argument of a shell command, in quotes if it needs them.
+  package var shellQuoted: String {
+    let isPlain = utf8.allSatisfy { byte in
+      (97...122).contains(byte) || (65...90).contains(byte) || (48...57).contains(byte)
+        || "-_./=:,@%+".utf8.contains(byte)
+    }
+    return isPlain && !isEmpty ? self : "'\(replacingBytes(of: "'", with: "'\\''"))'"
+  }
+
   /// Replaces `target` by comparing bytes. Use this for escaping: `replacing` compares graphemes, so it misses a
   /// quote followed by a combining mark.
   package func replacingBytes(of target: String, with replacement: String) -> String {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking

@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineProcesses
 import FaultlineSystem
 import Foundation

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Faultline
-import FaultlineCommandCore
 import Foundation
 
 /// The Faultline command-line interface, for use with your own node types. A complete executable:

@@ -1,4 +1,3 @@
-import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem

@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineScenarioLanguage

@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun

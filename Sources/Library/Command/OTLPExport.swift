@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives

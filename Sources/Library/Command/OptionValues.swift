@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineCommandCore
 import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineCommandCore
 import FaultlineCompression
 import FaultlineEngine
 import FaultlineHTML

@@ -1,8 +1,6 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineCommandCore
 import FaultlineLanguage
-import FaultlineStrategies
 
 /// The top-level `faultline` command. This module parses arguments and prints results.
 struct RootCommand: AsyncParsableCommand {
@@ -52,9 +50,8 @@ struct RootCommand: AsyncParsableCommand {
     }
     // The parent of a hidden command has already printed the warnings.
     if type(of: command).configuration.shouldDisplay { Deprecations.warnAboutKeys() }
+    ReleaseHint.schedule(for: command)
     do {
-      if let worker = command as? WorkerCommand { return try worker.serve(workerJobs) }
-      if let run = command as? RunCommand, run.campaign.needsStore { return try run.runWithStore() }
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       exit(withError: ExitCode.reporting(error) ?? error)
@@ -73,7 +70,7 @@ struct RootCommand: AsyncParsableCommand {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
       if word == "coverage" { return "'coverage' was removed; use 'sweep', which counts rare events" }
-      if ["test", "archive", "release", "lab", "live"].contains(word) {
+      if ["test", "lab", "live"].contains(word) {
         return
           "'\(word)' is only available through the `faultline` script in a source checkout"
       }

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun

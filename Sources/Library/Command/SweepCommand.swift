@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineStrategies
 import FaultlineSystem
 
@@ -65,7 +64,7 @@ struct SweepCommand: ParsableCommand {
 
 extension CampaignArguments {
   /// Runs a sweep, prints its results, and ends the command with its verdict.
-  fileprivate func sweep(
+  func sweep(
     _ grid: SweepGrid, _ options: CampaignOptions, retries: Bool = false, _ tables: TableSelection = .init()
   ) throws {
     var sweep = Sweep(grid, options)
@@ -79,16 +78,5 @@ extension CampaignArguments {
     if slurmTask == nil { try output.show(results, summary, tables) }
     if stop == .interrupted { throw ExitStatus.interrupted }
     if summary.exitCode != 0 { throw ExitStatus(summary.exitCode) }
-  }
-}
-
-extension RunCommand {
-  /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
-  func runWithStore() throws {
-    let texts = try allSettings()
-    let grid = try SweepGrid.read(
-      paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
-    if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    try campaign.sweep(grid, campaign.options(in: out))
   }
 }

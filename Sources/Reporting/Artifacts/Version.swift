@@ -1,4 +1,3 @@
-import CFaultlineCommit
 import FaultlinePrimitives
 import Foundation
 
@@ -9,8 +8,8 @@ package enum Version {
   package static let number = "0.3.0"
 
   /// The commit of the sources, such as `8884fdf3c1` or `8884fdf3c1.modified`; empty if the program was built without
-  /// the launcher or without git.
-  package static let commit = String(cString: faultline_commit())
+  /// the launcher or without git. An executable sets it when it starts, before anything reads a version.
+  nonisolated(unsafe) package static var commit = ""
 
   /// The version that is stored with runs: `0.3.0+8884fdf3c1`, or only the number if the commit is unknown.
   package static let current = commit.isEmpty ? number : "\(number)+\(commit)"

@@ -37,6 +37,12 @@ package final class StatusLine: Sendable {
     }
   }
 
+  /// Prints a message in place of any status line, which its next update draws again below the message.
+  package static func interrupt(with message: String) {
+    let erase = isatty(STDERR_FILENO) == 1 ? "\r\u{1B}[2K" : ""
+    Terminal.log(styled: erase + message.sanitized + "\n")
+  }
+
   /// Clears the line, so that other text can be written in its place.
   package func clear() {
     state.withLock { state in

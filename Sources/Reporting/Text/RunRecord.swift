@@ -228,12 +228,6 @@ package struct RunRecord: Sendable {
 
   /// Returns the byte offset of the first occurrence of `key` in `line`, or the line's length if it is not found.
   private static func offset(of key: String, in line: ArraySlice<UInt8>) -> Int {
-    let key = Array(key.utf8)
-    return line.withUnsafeBufferPointer { line in
-      guard line.count >= key.count else { return line.count }
-      return (0...(line.count - key.count)).first { start in
-        key.indices.allSatisfy { line[start + $0] == key[$0] }
-      } ?? line.count
-    }
+    Data(line).range(of: Data(key.utf8))?.lowerBound ?? line.count
   }
 }

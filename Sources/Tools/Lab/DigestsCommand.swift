@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineRun
 
 /// `faultline-lab digests`: prints the digests of scenarios, for a golden file.

@@ -1,6 +1,7 @@
 import ArgumentParser
+import CFaultlineCommit
 import FaultlineArtifacts
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineIncludedPrograms
 
 /// The command line of `faultline-lab`.
@@ -15,6 +16,7 @@ import FaultlineIncludedPrograms
     ])
 
   static func main() async {
+    Version.commit = String(cString: faultline_commit())
     IncludedPrograms.add()
     Deprecations.warnAboutKeys()
     do {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineMutants
 import FaultlineScenarios
 import FaultlineSystem
@@ -11,10 +11,10 @@ struct MutantsCommand: ParsableCommand {
     commandName: "mutants",
     abstract: "Test whether the scenarios find known defects (mutation testing).",
     discussion: """
-      Applies each patch in the directory separately to a copy of the package in .build/mutants, and builds it. The \
-      scenarios then run with one seed after another until ten seeds have found the defect, while the next mutant \
-      is built. After an interruption, run the same command again to resume. The results are written to a file when \
-      all mutants are done.
+      Applies each patch in the directory separately to a copy of the package in .build/mutants, and builds it in \
+      the configuration of this executable. The scenarios then run with one seed after another until ten seeds have \
+      found the defect, while the next mutant is built. After an interruption, run the same command again to resume. \
+      The results are written to a file when all mutants are done.
 
       Before that, each mutant must fail its regressions, and the program without the defect must pass them. \
       Regressions are the scenarios in scenarios/regressions that are named after the mutant.
@@ -55,9 +55,6 @@ struct MutantsCommand: ParsableCommand {
 
   @Flag(help: "Only build the mutants, and check that each fails its regression scenarios.")
   var regressions = false
-
-  @Flag(help: "Build in debug mode. Building takes only seconds, but the mutants run about 50 times slower.")
-  var debug = false
 
   @Flag(help: "Build only the unmodified program instead of the mutants; requires --build.")
   var core = false
@@ -102,9 +99,7 @@ struct MutantsCommand: ParsableCommand {
     if check { return try typeCheck(mutants, sources, tree, swift) }
     let lock = try acquireLock(in: tree.directory)
     defer { close(lock) }
-    let builder = MutantBuilder(tree, sources: sources, swift: swift, configuration: debug ? .debug : .release) {
-      Interruption.isRequested
-    }
+    let builder = MutantBuilder(tree, sources: sources, swift: swift) { Interruption.isRequested }
     if build { return try printPrograms(of: self.core ? [.none] : mutants, from: builder) }
     let core: String
     let program = Invocation.executable.deletingLastPathComponent().appendingPathComponent("faultline")

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineTranscripts
 import Foundation
 

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineReferenceExperiments

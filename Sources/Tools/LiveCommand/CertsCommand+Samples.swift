@@ -2,7 +2,6 @@
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
-import FaultlineCommandCore
 import FaultlineIdentity
 import FaultlineLive
 import FaultlineLiveHost

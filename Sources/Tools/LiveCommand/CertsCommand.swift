@@ -1,7 +1,7 @@
 #if Live
 import ArgumentParser
 import FaultlineCertificates
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineIdentity
 import FaultlineLive
 import Foundation

@@ -1,7 +1,6 @@
 #if Live
 import ArgumentParser
 import FaultlineCommand
-import FaultlineCommandCore
 import FaultlineLive
 import Foundation
 

@@ -1,9 +1,9 @@
 #if Live
 import ArgumentParser
+import CFaultlineCommit
 import FaultlineArtifacts
 import FaultlineCertificates
 import FaultlineCommand
-import FaultlineCommandCore
 import FaultlineIdentity
 import FaultlineIncludedPrograms
 import FaultlineLive
@@ -27,6 +27,7 @@ struct LiveTool: AsyncParsableCommand {
     ])
 
   static func start() async {
+    Version.commit = String(cString: faultline_commit())
     prepareProcess()
     IncludedPrograms.add()
     guard getenv(JobQueue.simulatorVariable) == nil else { return await FaultlineTool.main() }

@@ -2,7 +2,6 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCommand
-import FaultlineCommandCore
 import FaultlineLive
 import FaultlineSystem
 import Foundation

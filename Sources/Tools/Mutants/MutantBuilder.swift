@@ -5,18 +5,12 @@ import Synchronization
 
 /// Builds mutants sequentially in the background while earlier mutants are tested, and caches the executables.
 package final class MutantBuilder: Sendable {
-  /// The build configuration for mutants. A debug build takes only seconds, because only changed files are
-  /// compiled, but the program runs about 50 times slower. That is still fast enough for regression scenarios and
-  /// for searches with few seeds.
-  package enum Configuration: String, Sendable {
-    case release, debug
-
-    fileprivate var arguments: [String] {
-      // Without this option, a release build type-checks each module twice, once for its interface and once for its
-      // code.
-      self == .release ? ["-Xswiftc", "-no-emit-module-separately-wmo"] : []
-    }
-  }
+  // Mutants are built like this executable.
+  #if DEBUG
+  private static let configuration = "debug"
+  #else
+  private static let configuration = "release"
+  #endif
 
   package enum Outcome: Sendable {
     /// The build succeeded. `seconds` is the build time, or nil if the executable was cached.
@@ -28,7 +22,6 @@ package final class MutantBuilder: Sendable {
   private let tree: WorkTree
   private let sources: [String: String]
   private let swift: String
-  private let configuration: Configuration
   private let isInterrupted: @Sendable () -> Bool
   private let outcomes = Mutex<[String: Outcome]>([:])
 
@@ -36,13 +29,11 @@ package final class MutantBuilder: Sendable {
   ///
   /// - Parameter swift: the path of the toolchain's `swift`.
   package init(
-    _ tree: WorkTree, sources: [String: String], swift: String, configuration: Configuration = .release,
-    isInterrupted: @escaping @Sendable () -> Bool
+    _ tree: WorkTree, sources: [String: String], swift: String, isInterrupted: @escaping @Sendable () -> Bool
   ) {
     self.tree = tree
     self.sources = sources
     self.swift = swift
-    self.configuration = configuration
     self.isInterrupted = isInterrupted
   }
 
@@ -71,7 +62,7 @@ package final class MutantBuilder: Sendable {
   }
 
   private func build(_ mutant: Mutant) -> Outcome {
-    let suffix = configuration == .debug ? "-debug" : ""
+    let suffix = "-\(Self.configuration)"
     let executable = tree.executable(named: WorkTree.name(of: mutant, in: sources) + suffix)
     let manager = FileManager.default
     if manager.isExecutableFile(atPath: executable) { return .built(executable: executable, seconds: nil) }
@@ -84,9 +75,9 @@ package final class MutantBuilder: Sendable {
       let scratch = "\(tree.directory)/scratch"
       let child = try ChildProcess(
         [
-          swift, "build", "-c", configuration.rawValue, "--product", "faultline", "-debug-info-format", "none",
-          "--package-path", tree.tree, "--scratch-path", scratch,
-        ] + configuration.arguments, errors: .output, environment: ["FAULTLINE_CI": nil])
+          swift, "build", "-c", Self.configuration, "--product", "faultline", "--package-path", tree.tree,
+          "--scratch-path", scratch,
+        ], errors: .output, environment: ["FAULTLINE_CI": nil])
       let toolOutput = child.rest(isInterrupted: isInterrupted)
       if isInterrupted() {
         child.signal(SIGINT)
@@ -99,10 +90,10 @@ package final class MutantBuilder: Sendable {
       }
       let partial = executable + ".partial"
       try? manager.removeItem(atPath: partial)
-      try manager.copyItem(atPath: "\(scratch)/\(configuration.rawValue)/faultline", toPath: partial)
+      try manager.copyItem(atPath: "\(scratch)/\(Self.configuration)/faultline", toPath: partial)
       // Executables from earlier versions of the patch are no longer needed.
       for name in try manager.contentsOfDirectory(atPath: "\(tree.directory)/bin")
-      where name.hasPrefix("\(mutant.id)-") && name.hasSuffix("-debug") == (configuration == .debug) {
+      where name.hasPrefix("\(mutant.id)-") && name.hasSuffix(suffix) {
         if "\(tree.directory)/bin/\(name)" != partial {
           try manager.removeItem(atPath: "\(tree.directory)/bin/\(name)")
         }

@@ -90,7 +90,7 @@ struct EpisodeTests {
     expect: [safety, linearizable, {recovers: {within: 2s}}]
     """
 
-  @Test("Composed episodes reach their events, survive being stored, and do not fail a correct program")
+  @Test("Composed episodes reach their events, survive being stored, and do not fail a correct program", .slow)
   func composed() throws {
     var hunt = PlannedHunt(try ScenarioReader.read(text: Self.raft, file: "a.yaml"))
     var reached: Set<FaultTrigger.Event> = []

@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineRun
 import FaultlineScenarios
+import FaultlineTestTraits
 import Testing
 
 @Suite("Event counts of a run")
@@ -81,7 +82,7 @@ struct MarkTests {
     #expect(try splits(1, "election_timeout: 150ms..160ms") == 0)
   }
 
-  @Test("Duplicate requests, rejections by an overloaded leader and expired leases are counted")
+  @Test("Duplicate requests, rejections by an overloaded leader and expired leases are counted", .slow)
   func clients() throws {
     let retried = try Run(Repository.read("raft/retrying-clients.yaml"), telemetry: .off).perform()
     #expect(try #require(count(retried, "duplicate_request")) > 0)

@@ -184,7 +184,7 @@ struct ShrinkTests {
   }
 
   @Test(
-    "Replacing random faults with the faults they injected gives the same client history",
+    "Replacing random faults with the faults they injected gives the same client history", .slow,
     arguments: ["raft/nemesis.yaml", "raft/damaged-disks.yaml"])
   func resolved(path: String) throws {
     let wild = try Repository.read(path)

@@ -8,6 +8,7 @@ import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineShrinker
+import FaultlineTestTraits
 import FaultlineText
 import Testing
 
@@ -112,7 +113,7 @@ struct StepTests {
     #expect(error?.message.contains(message) == true, "\(String(describing: error))")
   }
 
-  @Test("Shrinking keeps only the episode that fails, still written as steps")
+  @Test("Shrinking keeps only the episode that fails, still written as steps", .slow)
   func shrinking() throws {
     let harmless = "then: 0s, when: recovered, for: 50ms, pause: follower"
     let steps = [

@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineTestTraits
 import Testing
 
 @Suite("Verdicts")
@@ -180,7 +181,7 @@ struct VerdictTests {
   }
 
   @Test(
-    "Raft stays correct under faults if it builds its snapshots in the background, as live nodes do",
+    "Raft stays correct under faults if it builds its snapshots in the background, as live nodes do", .slow,
     arguments: 1...UInt64(6))
   func backgroundSnapshots(seed: UInt64) throws {
     let scenario = try Repository.read("hunt/followers.yaml", ("cluster.raft.snapshots.build_time", "700ms"))

@@ -1,5 +1,6 @@
 import Faultline
 import FaultlineHunting
+import FaultlineTestTraits
 import Testing
 
 /// A node that counts its starts on disk, and must survive any number of them.
@@ -32,7 +33,7 @@ struct HuntingTests {
     return cluster
   }
 
-  @Test("A hunt finds the two restarts that break a rule")
+  @Test("A hunt finds the two restarts that break a rule", .slow)
   func hunt() async throws {
     let findings = try await cluster(limit: .max).hunt(runsOf: .seconds(5), count: 20)
     #expect(findings.map(\.id) == ["at-most-two-starts"] && findings.first?.faults.count == 2, "\(findings)")
@@ -52,7 +53,7 @@ struct HuntingTests {
     await #expect(throws: ClusterError.self) { try await cluster.hunt(runsOf: .seconds(5), count: 5) }
   }
 
-  @Test("Shrinking removes the injected faults that a failure does not need")
+  @Test("Shrinking removes the injected faults that a failure does not need", .slow)
   func shrink() async throws {
     let cluster = cluster(limit: .max)
     #expect(try await cluster.shrink(runOf: .seconds(10)) == nil)

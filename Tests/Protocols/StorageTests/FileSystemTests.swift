@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineStorage
+import FaultlineTestTraits
 import Testing
 
 /// A directory of text files.
@@ -44,7 +45,7 @@ private func sectors(_ letters: String) -> String { letters.map { String(repeati
 
 @Suite("File system state after a power loss")
 struct FileSystemTests {
-  @Test("Each sector of an overwrite is old or new", arguments: FileSystemRules.allCases)
+  @Test("Each sector of an overwrite is old or new", .slow, arguments: FileSystemRules.allCases)
   func overwrite(rules: FileSystemRules) {
     var directory = Directory(rules, ["a": sectors("oo")])
     directory.write(sectors("nn"), to: "a")
@@ -172,7 +173,7 @@ struct FileSystemTests {
   }
 
   @Test(
-    "States with the same identity have the same files, also at different moments",
+    "States with the same identity have the same files, also at different moments", .slow,
     arguments: FileSystemRules.allCases)
   func identity(rules: FileSystemRules) {
     var directory = Directory(rules, ["a": sectors("oo")])

@@ -429,7 +429,7 @@ struct SchemaTests {
   }
 
   @Test(
-    "The generated tables in the documentation are up to date",
+    "The generated tables in the documentation are up to date", .slow,
     arguments: [
       ("reference/scenarios.md", "<!-- keys of cluster -->\n| key |"),
       ("reference/scenarios.md", "<!-- measures -->\n| measure |"),

@@ -123,7 +123,7 @@ struct IsolationTests {
     }.joined(separator: "\n")
   }
 
-  @Test("A component of 20,000 transactions yields its shortest cycle, or any cycle if no budget is left")
+  @Test("A component of 20,000 transactions yields its shortest cycle, or any cycle if no budget is left", .slow)
   func hugeComponent() throws {
     let short = try #require(
       Isolation(try Self.transactions(Self.ring(20_000, shortcut: true))).anomalies.first?.proof)

@@ -1,15 +1,15 @@
 import Foundation
 import Testing
 
-/// Whether this is the default suite of `./faultline test`. With `--all`, and in a plain `swift test`, everything runs.
-private let isQuick = ProcessInfo.processInfo.environment["FAULTLINE_TESTS"] == "quick"
+/// Whether to run only the short suite. `./faultline test --all` sets the variable.
+private let isShort = ProcessInfo.processInfo.environment["FAULTLINE_TESTS"] != "all"
 
 extension Trait where Self == ConditionTrait {
-  /// Leaves a test or a suite out of the default suite. Use it for anything that takes more than about a second without the optimizer.
-  package static var slow: Self { .disabled(if: isQuick, "needs --all") }
+  /// Leaves a test or a suite out of the short suite. Use it for anything that takes more than about a second in the default build.
+  package static var slow: Self { .disabled(if: isShort, "needs --all") }
 }
 
-/// Returns all the seeds or other test cases, or only the first two in the default suite.
+/// Returns all the seeds or other test cases, or only the first two in the short suite.
 package func sampled<Cases: Collection>(_ cases: Cases) -> [Cases.Element] {
-  Array(cases.prefix(isQuick ? 2 : .max))
+  Array(cases.prefix(isShort ? 2 : .max))
 }

@@ -4,32 +4,43 @@ import Testing
 @Suite("Launcher")
 struct LauncherTests {
   /// A copy of the launcher in its own repository, with a fake toolchain that counts builds. The program it builds
-  /// prints the commit it was built from and the command it was called by.
+  /// prints its configuration, the commit it was built from, and the command it was called by.
   private struct Copy {
     let directory: String
 
     init(in directory: String) throws {
       self.directory = directory
-      for name in ["home/Sources", "home/Tests/Base/StorageTests", "bin"] {
+      for name in [
+        "home/Sources", "home/scripts", "home/Tests/Base/StorageTests", "home/Tests/Base/RaftTests", "bin",
+      ] {
         try FileManager.default.createDirectory(atPath: "\(directory)/\(name)", withIntermediateDirectories: true)
       }
-      try Tool.install("\(Tool.root)/faultline", as: "\(directory)/home/faultline")
+      for name in ["faultline", "scripts/test"] {
+        try Tool.install("\(Tool.root)/\(name)", as: "\(directory)/home/\(name)")
+      }
       try write("one", to: "home/Sources/a.swift")
       try write("package", to: "home/Package.swift")
       try write(".build/\n", to: "home/.gitignore")
       try Tool.install(
         script: """
           #!/bin/sh
+          [ "$3" != --list-tests ] || exec printf 'StorageTests.A/a()\\nRaftTests.B/b()\\n'
+          echo "$FAULTLINE_TESTS" "$@" >>../runs
+          cat ../results
+          exit "$(cat ../code)"
+          """, as: "\(directory)/bin/tests")
+      try Tool.install(
+        script: """
+          #!/bin/sh
           [ "$1" = build ] || { echo "Swift version 6.2"; exit; }
-          echo "$FAULTLINE_TESTS$FAULTLINE_TEST_AREAS" "$@" >>"\(directory)/builds"
+          echo "$@" >>../builds
           echo "[3/7] Compiling Storage Journal.swift"
           sleep "${BUILD_SECONDS:-0}"
-          for product; do :; done
-          mkdir -p .build/release
-          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/$product
-          printf '#!/bin/sh\\n[ "$3" != --list-tests ] || exec echo "A/a()"\\ncat ../results\\nexit $(cat ../code)\\n' >.build/release/faultlinePackageTests.xctest
-          chmod +x .build/release/*
-
+          [ -z "$BUILD_FAILS" ] || { echo "error: no such module"; exit 1; }
+          mkdir -p .build/$3
+          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "$3 ${FAULTLINE_COMMIT:-unknown}" >.build/$3/faultline
+          chmod +x .build/$3/faultline
+          ln -sf "\(directory)/bin/tests" .build/$3/faultlinePackageTests.xctest
           """, as: "\(directory)/bin/swift")
     }
 
@@ -41,7 +52,10 @@ struct LauncherTests {
     func shell(_ command: String) throws -> String {
       let result = try Tool.run(
         ["-c", command], in: directory,
-        environment: ["PATH": "\(directory)/bin:/usr/local/bin:/usr/bin:/bin", "FAULTLINE_CI": ""],
+        environment: [
+          "PATH": "\(directory)/bin:/usr/local/bin:/usr/bin:/bin", "FAULTLINE_CI": "",
+          "FAULTLINE_PROGRESS_INTERVAL": "0.1",
+        ],
         program: "/bin/sh")
       #expect(result.status == 0, "\(command): \(result.errors)")
       return result.output.trimmingCharacters(in: .whitespacesAndNewlines)
@@ -65,7 +79,7 @@ struct LauncherTests {
   func rebuilds() throws {
     try Tool.within { (directory: String) throws -> Void in
       let copy = try Copy(in: directory)
-      #expect(try copy.shell("home/faultline run x") == "unknown home/faultline run x")
+      #expect(try copy.shell("home/faultline run x") == "debug unknown home/faultline run x")
       #expect(copy.builds == 1)
       try copy.shell("touch -d 2040-01-01 home/Sources/a.swift home/Package.swift && home/faultline run x")
       #expect(copy.builds == 1)
@@ -75,51 +89,61 @@ struct LauncherTests {
     }
   }
 
-  @Test("`run` builds only the starter, until the complete executable is needed")
-  func starter() throws {
+  @Test("The launcher rebuilds an executable that a plain `swift build` has replaced")
+  func replaced() throws {
     try Tool.within { (directory: String) throws -> Void in
       let copy = try Copy(in: directory)
-      #expect(try copy.shell("home/faultline run x; cat builds").hasSuffix("--product faultline-starter"))
-      #expect(try copy.shell("home/faultline --complete run x") == "unknown home/faultline run x")
-      #expect(try copy.shell("home/faultline run x; cat builds").hasSuffix("--product faultline"))
+      try copy.shell(
+        "home/faultline run x && touch -d 2040-01-01 home/.build/debug/faultline && home/faultline run x")
       #expect(copy.builds == 2)
     }
   }
 
-  @Test("The starter runs a Raft scenario like the complete executable, and returns other programs to the launcher")
-  func starterExecutable() throws {
+  @Test("The release build is made only on request, and used only while it is current")
+  func release() throws {
     try Tool.within { (directory: String) throws -> Void in
-      try Tool.install(script: "echo launcher \"$@\"", as: "\(directory)/faultline")
-      let starter = Tool.path + "-starter"
-      let digests = try [starter, Tool.path].map { program in
-        let arguments = ["run", Tool.leaderCrash, "--twice", "--format", "json", "--artifacts", "none"]
-        return try #require(
-          Tool.object(Tool.run(arguments, in: directory, program: program).output)["digest"] as? String)
-      }
-      #expect(digests[0] == digests[1])
-      let mesh = "\(Tool.root)/scenarios/mesh/crash.yaml"
+      let copy = try Copy(in: directory)
       #expect(
-        try Tool.run(["run", mesh], in: directory, program: starter).output == "launcher --complete run \(mesh)\n")
+        try copy.shell("home/faultline run -- x --release") == "debug unknown home/faultline run -- x --release")
+      #expect(try copy.shell("home/faultline run 'a  b' --release") == "release unknown home/faultline run a  b")
+      #expect(try copy.shell("home/faultline run x") == "release unknown home/faultline run x")
+      #expect(copy.builds == 2)
+      try copy.write("two", to: "home/Sources/a.swift")
+      #expect(try copy.shell("home/faultline run x") == "debug unknown home/faultline run x")
+    }
+  }
+
+  @Test("After a failed build, the launcher shows the error, and does not run the old executable")
+  func failedBuild() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      try copy.shell("home/faultline run x")
+      try copy.write("two", to: "home/Sources/a.swift")
+      let output = try copy.shell("BUILD_FAILS=1 home/faultline run x 2>&1; echo $?")
+      #expect(output.contains("error: no such module") && output.hasSuffix("\n70"))
     }
   }
 
   @Test("A build reports its progress without a terminal")
   func progress() throws {
     try Tool.within { (directory: String) throws -> Void in
-      let command = "BUILD_SECONDS=1 FAULTLINE_PROGRESS_INTERVAL=0.1 home/faultline schema 2>&1"
+      let command = "BUILD_SECONDS=1 home/faultline schema 2>&1"
       #expect(try Copy(in: directory).shell(command).contains("step 3 of 7: Compiling Storage"))
     }
   }
 
-  @Test("`test` builds one area, rejects an unknown one, and fails in CI if a test is skipped")
+  @Test("`test` runs one area, rejects an unknown one, and fails in CI if a test is skipped")
   func areas() throws {
     try Tool.within { (directory: String) throws -> Void in
       let copy = try Copy(in: directory)
       #expect(
-        try copy.shell("home/faultline test --all storage --build-only; cat builds").hasPrefix("all Storage "))
-      #expect(try copy.shell("home/faultline test Store 2>&1; echo $?").hasSuffix("one of: Storage\n64"))
+        try copy.shell("home/faultline test Store 2>&1; echo $?").hasSuffix("one of: EndToEnd Raft Storage\n64"))
+      #expect(
+        try copy.shell("home/faultline test --filter . --filter Absent 2>&1; echo $?").hasSuffix("'Absent'\n64"))
       try copy.write("✔ Test a() passed after 1 seconds.\n➜ Test b() skipped.\n", to: "results")
       try copy.write("0", to: "code")
+      let run = try copy.shell("home/faultline test --all storage >/dev/null; cat runs")
+      #expect(run.hasPrefix("all ") && run.contains("StorageTests") && !run.contains("RaftTests"))
       #expect(try copy.shell("FAULTLINE_CI=1 home/faultline test; echo $?").hasSuffix("1 skipped\n1"))
     }
   }
@@ -153,15 +177,15 @@ struct LauncherTests {
     try Tool.within { (directory: String) throws -> Void in
       let copy = try Copy(in: directory)
       let first = try copy.commit().prefix(10)
-      #expect(try copy.shell("cd home && ./faultline schema") == "\(first) ./faultline schema")
+      #expect(try copy.shell("cd home && ./faultline schema") == "debug \(first) ./faultline schema")
       try copy.write("two", to: "home/Sources/a.swift")
-      #expect(try copy.shell("home/faultline schema") == "\(first).modified home/faultline schema")
+      #expect(try copy.shell("home/faultline schema") == "debug \(first).modified home/faultline schema")
       let second = try copy.commit().prefix(10)
-      #expect(try copy.shell("home/faultline schema") == "\(second) home/faultline schema")
+      #expect(try copy.shell("home/faultline schema") == "debug \(second) home/faultline schema")
       // A commit that does not change the sources does not cause a build.
       try copy.write("text", to: "home/README.md")
       _ = try copy.commit()
-      #expect(try copy.shell("home/faultline schema") == "\(second) home/faultline schema")
+      #expect(try copy.shell("home/faultline schema") == "debug \(second) home/faultline schema")
       #expect(copy.builds == 3)
     }
   }

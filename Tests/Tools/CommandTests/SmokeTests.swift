@@ -1,11 +1,11 @@
 import Testing
 
-/// One short test of each main command, for the default suite. The directory `EndToEnd` has the thorough ones.
+/// One short test of each main command, for the short suite. `Tests/EndToEnd` has the thorough ones.
 @Suite("Smoke tests of the executable")
 struct SmokeTests {
   @Test(
     "Commands pass a correct scenario and fail an impossible one",
-    arguments: [["run"], ["sweep", "--seeds", "1..2"]])
+    arguments: [["run"], ["sweep", "--seeds", "1..2", "--no-report"]])
   func verdicts(command: [String]) throws {
     try Tool.within { (directory: String) throws -> Void in
       #expect(try Tool.run(command + [Tool.leaderCrash, "--out", "passing"], in: directory).status == 0)

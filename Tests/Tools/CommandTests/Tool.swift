@@ -13,9 +13,11 @@ struct Tool {
     var text: String { (output + errors).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
   }
 
-  /// The path of `faultline`, which is next to the test executable.
-  static let path = URL(fileURLWithPath: CommandLine.arguments[0]).resolvingSymlinksInPath()
-    .deletingLastPathComponent().appendingPathComponent("faultline").path
+  /// The path of `faultline`. It is next to the test executable, unless the tests are another package.
+  static let path =
+    ProcessInfo.processInfo.environment["FAULTLINE_EXECUTABLE"]
+    ?? URL(fileURLWithPath: CommandLine.arguments[0]).resolvingSymlinksInPath().deletingLastPathComponent()
+    .appendingPathComponent("faultline").path
 
   /// The path of `faultline-lab`, the executable for maintainers.
   static let lab = path + "-lab"

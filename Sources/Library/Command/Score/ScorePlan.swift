@@ -1,4 +1,3 @@
-import FaultlineCommandCore
 import FaultlineControlLoop
 import FaultlineLanguage
 import FaultlineOutcomes

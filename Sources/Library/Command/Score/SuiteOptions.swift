@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineCommandCore
 import FaultlineConsole
 import FaultlineLanguage
 import FaultlineSystem

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommand
 import FaultlineRun
 import Foundation
 
@@ -52,6 +53,9 @@ struct BenchCommand: ParsableCommand {
   }
 
   func run() throws {
+    #if DEBUG
+    Terminal.warnOnce("the targets apply to a release build; add --release")
+    #endif
     FreedMemory.keepForNextRun()
     let table = BenchmarkTable(format: format)
     table.printHeader()

@@ -1,4 +1,4 @@
-import FaultlineCommandCore
+import FaultlineCommand
 import FaultlineRun
 import FaultlineScenarioLanguage
 

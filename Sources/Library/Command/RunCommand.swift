@@ -1,0 +1,151 @@
+import ArgumentParser
+import FaultlinePrimitives
+import FaultlineRun
+import FaultlineRunner
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineStrategies
+import FaultlineSystem
+import Foundation
+
+/// `faultline run`: runs scenarios and checks their expectations.
+package struct RunCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "run",
+    abstract: "Run scenarios and check their expectations.",
+    discussion: """
+      If a directory is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
+      first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the directory \
+      given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS override the \
+      scenarios' sampling and propagation settings.
+
+      `run compose.yaml -- pytest tests` runs a test suite in the simulation. Its tests can start and stop faults. See \
+      docs/how-to/fault-tests.md.
+
+      With --resume, --shard or --engine slurm, the results are stored and printed like those of a sweep.
+      """)
+
+  package enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+  enum Artifacts: String, ExpressibleByArgument, CaseIterable { case all, failures, none }
+
+  /// The number of runs up to which passing runs keep their files by default.
+  private static let maxRunsWithFiles = 32
+
+  // One array, because ArgumentParser rejects a second one in debug builds, even if it follows `--`.
+  @Argument(
+    help: ArgumentHelp(
+      "Scenario files and directories. After --, a test command to run against their servers in place of the workload.",
+      valueName: "paths"),
+    completion: .file(extensions: ["yaml", "yml"]))
+  var positionals: [String]
+
+  package var paths: [String] { positionals.dropLast(tests.count) }
+  private var tests: [String] { Array(CommandLine.arguments.drop { $0 != "--" }.dropFirst()) }
+
+  @Option(help: "Override the scenario's random seed.")
+  package var seed: UInt64?
+
+  @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
+  package var seeds: SeedRange?
+
+  @Option(help: ArgumentHelp("The directory in which to store run artifacts.", valueName: "dir"))
+  package var out: String = "results/runs"
+
+  @OptionGroup package var settings: Settings
+
+  @Flag(help: "Check determinism by repeating every run in a second process and comparing the digests.")
+  var twice = false
+
+  @Option(
+    help: "Which runs to store artifacts for. The default is 'all' for up to 32 runs and 'failures' for more.")
+  var artifacts: Artifacts?
+
+  @Flag(
+    inversion: .prefixedNo,
+    help:
+      "Whether to gzip artifacts other than report.html. By default, they are compressed as needed to fit in 10 MB."
+  )
+  var gzip: Bool?
+
+  @OptionGroup var logging: LogOptions
+
+  @Flag(name: .customLong("no-diagnosis"), help: "Do not rerun a failure of real programs to diagnose its cause.")
+  var noDiagnosis = false
+
+  @Flag(name: .customLong("no-trace"), help: "Do not collect spans.")
+  var noTrace = false
+
+  @Flag(name: .customLong("no-metrics"), help: "Do not sample metrics.")
+  var noMetrics = false
+
+  @OptionGroup(title: "Campaign") package var campaign: CampaignArguments
+
+  package init() {}
+
+  package func validate() throws {
+    guard !paths.isEmpty else { throw ValidationError("Missing expected argument '<paths> ...'") }
+    guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds are mutually exclusive") }
+    guard campaign.needsStore, twice || logging.log || artifacts != nil else { return }
+    throw ValidationError(
+      "--twice, --log and --artifacts cannot be combined with --resume, --shard or --engine slurm")
+  }
+
+  /// The settings of the environment, of the test command and of `--set`, in the order in which they apply.
+  package func allSettings() throws -> [String] {
+    try OTelEnvironment().settings() + (tests.isEmpty ? [] : SuiteCommand(tests).settings) + settings.texts
+  }
+
+  package mutating func run() async throws {
+    guard !campaign.needsStore else { return try runWithStore() }
+    let applied = try allSettings()
+    settings.texts = try OTelEnvironment().settings() + settings.texts
+    let files = try ScenarioFiles.read(paths, settings: applied)
+    var runner = Runner(
+      files, seed: seed, seeds: seeds?.seeds, settings: applied, jobs: campaign.jobs.count, until: campaign.deadline
+    )
+    runner.replayArguments = settings.texts.flatMap { ["--set", $0] } + (tests.isEmpty ? [] : ["--"] + tests)
+    let count = runner.runs.count
+    guard !logging.log || count == 1 else {
+      throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(count), "run"))")
+    }
+    if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
+    runner.options = options(keeping: artifacts ?? (count <= Self.maxRunsWithFiles ? .all : .failures))
+    runner.failsFast = campaign.failFast
+    runner.log = logging.log ? try logging.printer(for: files[0].scenario) : nil
+    try runner.options.directory.map(RunStore.init)?.prepare()
+    if let junit = campaign.output.junit { try OutputFile.prepare(junit) }
+    Interruption.listen()
+    FreedMemory.keepForNextRun()
+    if seed == nil, seeds == nil { try runner.chooseSeedsOfFindings() }
+    if twice { try runner.recordDigests() }
+    let printer = RunPrinter(runner: runner, output: campaign.output, settings: settings.texts)
+    printer.announce()
+    let results = try runner.run(show: printer.show)
+    try printer.finish(results, wasRepeated: twice)
+    guard results.stop != .interrupted else { throw ExitCode.interrupted }
+    if results.verdict != .pass { throw ExitCode(results.verdict.exitCode) }
+  }
+
+  /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
+  private func runWithStore() throws {
+    let texts = try allSettings()
+    let grid = try SweepGrid.read(
+      paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
+    if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
+    try campaign.sweep(grid, campaign.options(in: out))
+  }
+
+  private func options(keeping artifacts: Artifacts) -> RunOptions {
+    var options = RunOptions(directory: artifacts == .none ? nil : out)
+    options.keepsPasses = artifacts == .all
+    options.rendersReport = !campaign.noReport
+    options.gzips = gzip
+    options.collectsSpans = !noTrace
+    options.collectsMetrics = !noMetrics
+    options.logsCalls = logging.logsCalls
+    options.diagnoses = !noDiagnosis
+    options.isQuiet = campaign.output.quiet
+    return options
+  }
+}

@@ -1,6 +1,0 @@
-import FaultlineCommandCore
-import FaultlineRaftKVProgram
-import FaultlineScenarioLanguage
-
-_ = Catalog.add(RaftSettings.self)
-await StarterCommand.start()

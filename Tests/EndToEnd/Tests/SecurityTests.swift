@@ -1,0 +1,247 @@
+import Foundation
+import Testing
+
+@Suite("Untrusted projects", .enabled(if: ComposeProject.isSupported))
+struct SecurityTests {
+  /// Creates a project with one service that runs a script and then listens.
+  private func project(
+    script: String = "", service: String = "", keys: String = "", files: [String: String] = [:]
+  ) throws -> ComposeProject {
+    try ComposeProject(
+      """
+      services: {a: {image: ./root, entrypoint: sh /start, \(service)}}
+      secrets: {key: {file: key}}
+      x-faultline: {name: p, duration: 1s, \(keys)}
+      """, files: files.merging(["root/start": script + "\nhttpd -f -p 81"]) { $1 })
+  }
+
+  private let hunt = ["hunt", "compose.yaml", "--runs", "1", "--jobs", "1", "--shrink", "1s"]
+  private let finding = "results/hunts/p/finding-1.yaml"
+
+  @Test(
+    "No key grants host access, however the Compose file is specified",
+    arguments: [
+      (
+        "cluster.nodes+cluster: [1, {nodes: 1, program: {command: [sh], isolated: false}}]",
+        "outside of the sandbox"
+      ),
+      ("cluster.server.healing: {node: a, policy: {command: [sh]}}", "outside of the sandbox"),
+      ("cluster.nodes+cluster: [1, {nodes: 3, program: mesh}]", "expected 'server'"),
+      ("cluster.server.mounts: /home", "/home is outside"), ("cluster.server.allow_volumes: /", "/ is outside"),
+      ("client: {image: /usr}", "/usr is outside"), ("images: {a: './up/..:tag'}", "symlinks can be resolved"),
+      ("network: {latency_matrix: {file: up/passwd}}", "/etc/passwd is outside"),
+      ("variables: {dotenv: /etc/passwd}", "/etc/passwd is outside"),
+      ("sweep: {vary: {cluster.server.directory: [/etc]}}", "/etc is outside"),
+      ("sweep: {vary: {cluster.server.allow_volumes: [/], cluster.server: [{}]}}", "grants no privileges"),
+      ("sweep: {vary: {'cluster.server.mounts+cluster.server.files.a=[/home, x] #': [[[], x]]}}", "has no '='"),
+      ("privileges: {read: /}", "only be set in the scenario file"),
+      ("extends: /etc/passwd", "only be set in the scenario file"),
+    ])
+  func escalation(keys: String, error: String) throws {
+    let wrappers = [
+      "a.yaml": "compose: compose.yaml", "b.yaml": "extends: compose.yaml", "c.yaml": "extends: a.yaml",
+    ]
+    let project = try project(keys: keys, files: wrappers)
+    try project.shell("ln -s /etc up")
+    let result = try project.faultline(["validate", "compose.yaml"] + wrappers.keys)
+    #expect(result.status == 65 && result.errors.ranges(of: error).count == 4, "\(result.text)")
+  }
+
+  @Test("Neither init nor a sweep gives a project access to its parent directory")
+  func parentDirectory() throws {
+    let project = try project(files: [
+      "in/compose.yaml": "services: {a: {image: x, volumes: ['..:/up']}}",
+      "in/sweep.yaml": "services: {a: {image: x}}\nx-faultline: {sweep: {vary: {cluster.server.directory: [.]}}}",
+    ])
+    _ = try project.faultline(["init", "t.yaml", "--compose", "in/compose.yaml"])
+    #expect(try project.faultline(["validate", "t.yaml"]).errors.contains("the host path .. is outside"))
+    #expect(try project.faultline(["validate", "in/sweep.yaml"]).errors.contains("is outside"))
+  }
+
+  @Test(
+    "A finding keeps the privileges that the user granted, and gains none from a message or an added key", .slow)
+  func derivedPrivileges() throws {
+    let message = #"{"assert":"unreachable","name":"m\nextends: x\r::error::x\u2028a: b ##[error]"}"#
+    let project = try project(
+      script: "cat /say", service: "volumes: ['/etc/passwd:/in:ro']", files: ["root/say": message + "\n"])
+    let found = try project.faultline(hunt + ["--set", "cluster.server.allow_volumes=/etc/passwd"])
+    #expect(
+      found.status == 1 && !found.text.contains("##[") && !found.output.contains("\nextends"), "\(found.text)")
+    #expect(try project.faultline(["run", finding]).status == 1)
+    try project.shell("sed -i s,etc/passwd:,etc/group:, \(finding)")
+    #expect(try project.faultline(["run", finding]).errors.contains("/etc/group is outside"))
+  }
+
+  /// Creates a project whose service always fails an assertion.
+  private func failingProject() throws -> ComposeProject {
+    try project(script: #"echo '{"assert": "unreachable", "name": "m"}'"#)
+  }
+
+  @Test("A hunt suggests only files that it has written, with the privileges of the Compose file", .slow)
+  func plantedFinding() throws {
+    let project = try failingProject()
+    try #require(try project.faultline(hunt).status == 1)
+    let directory = "\(project.directory)/results/hunts/p"
+    let original = try Tool.files(in: directory)["finding-1.yaml"]
+    try project.shell("for file in \(finding) results/hunts/p/finding-1/p/*/*; do echo PLANTED >$file; done")
+    for command in [hunt + ["--no-report"], ["results", "results/hunts/p"]] {
+      let result = try project.faultline(command)
+      #expect(result.status == 1 && !result.text.contains("finding-1"), "\(result.text)")
+    }
+    #expect(try project.faultline(hunt).output.contains("run \(finding)"))
+    let files = try Tool.files(in: directory)
+    #expect(files["finding-1.yaml"] == original && !files.values.contains(Data("PLANTED\n".utf8)))
+  }
+
+  @Test("A sweep suggests neither the commands nor the reports that a project has shipped", .slow)
+  func plantedSweep() throws {
+    let project = try failingProject()
+    let sweep = ["sweep", "compose.yaml", "--out", "out"]
+    let directory = "\(project.directory)/out"
+    try #require(try project.faultline(sweep).status == 1)
+    try Tool.query("UPDATE points SET command = 'faultline run PLANTED'", in: directory)
+    try project.shell("for file in out/failures/p/*/*; do echo PLANTED >$file; done")
+    for command in [sweep, ["results", "out"]] {
+      let result = try project.faultline(command)
+      #expect(result.text.contains("run compose.yaml") && !result.text.contains("PLANTED"), "\(result.text)")
+    }
+    #expect(try !Tool.files(in: directory).values.contains(Data("PLANTED\n".utf8)))
+    try Tool.query("UPDATE sets SET scenario = 'other'", in: directory)
+    #expect(try project.faultline(sweep).errors.contains("found results of 'other'"))
+  }
+
+  @Test("A store cannot make a campaign look at host files")
+  func plantedInputs() throws {
+    try Tool.within { outside in
+      let project = try project()
+      let sweep = ["sweep", "compose.yaml", "--out", "out"]
+      try project.shell("touch \(outside)/private")
+      try #require(try project.faultline(sweep).status == 0)
+      let inputs = """
+        {"values": {}, "files": {"\(outside)/private": "guess"}, "listings": {"\(outside)": {"names": [], "outputs": []}}}
+        """
+      try Tool.query(
+        "UPDATE info SET value = '\(inputs)' WHERE name = 'inputs of p'", in: "\(project.directory)/out")
+      let result = try project.faultline(sweep)
+      #expect(result.status == 0 && !result.text.contains("private"), "\(result.text)")
+    }
+  }
+
+  @Test("A run's directory keeps no files that a project has shipped")
+  func plantedRun() throws {
+    let project = try project()
+    try #require(try project.faultline(["run", "compose.yaml"]).status == 0)
+    try project.shell("for run in results/runs/p/*; do touch $run/smallest.yaml; done")
+    try #require(try project.faultline(["run", "compose.yaml"]).status == 0)
+    #expect(try !Tool.files(in: "\(project.directory)/results").keys.contains { $0.hasSuffix("smallest.yaml") })
+  }
+
+  @Test(
+    "No file of a project is read through a symlink that leaves it",
+    arguments: ["findings.yaml", "compose.yaml", "compose.override.yaml", ".env"])
+  func readThroughSymlink(name: String) throws {
+    try Tool.within { outside in
+      let project = try project()
+      try project.shell("echo password CANARY >\(outside)/secret; ln -sf \(outside)/secret \(name)")
+      let result = try project.faultline(hunt)
+      #expect(result.status == 65 && !result.text.contains("CANARY"), "\(result.text)")
+    }
+  }
+
+  @Test(
+    "Only the user can grant a build",
+    arguments: [
+      (["compose.yaml"], false), (["plain.yaml"], false), (["derived.yaml"], false), (["granting.yaml"], true),
+      (["compose.yaml", "--set", "images.a=build"], true),
+    ])
+  func build(arguments: [String], isGranted: Bool) throws {
+    let granting = "compose: compose.yaml\nimages: {a: build}\n"
+    let project = try ComposeProject(
+      "services: {a: {build: {args: [TOKEN]}}}\nx-faultline: {images: {a: build}}",
+      files: [
+        "tools/docker": "#!/bin/sh\ntest $1 = build && echo \"$@\" >built", ".env": "FAULTLINE_BUILDER=docker",
+        "plain.yaml": "compose: compose.yaml", "granting.yaml": granting,
+        "derived.yaml": granting + "privileges: {read: [.]}",
+      ])
+    let result = try project.faultline(
+      ["validate"] + arguments, environment: ["PATH": "\(project.directory)/tools", "TOKEN": "secret"])
+    let built = try? String(contentsOfFile: "\(project.directory)/built", encoding: .utf8)
+    #expect(built?.contains("TOKEN=secret") == (isGranted ? true : nil), "\(result.text)")
+    #expect(isGranted || result.status == 65 && result.errors.contains("--set images.a=build"), "\(result.text)")
+  }
+
+  @Test("A suggested grant cannot carry a shell command")
+  func suggestedGrant() throws {
+    let project = try ComposeProject("services: {a: {image: x, env_file: '/etc/a;touch b'}}")
+    let errors = try project.faultline(["validate", "compose.yaml"]).errors
+    #expect(errors.contains("allow_volumes='/etc/a;touch b'"), "\(errors)")
+  }
+
+  @Test("A service sees no host files, and a client sees no private files")
+  func visibleFiles() throws {
+    let script = "echo say $(ls -d /scenario/look /scenario/.git /scenario/.env /opt /etc/shadow 2>/dev/null) ."
+    let project = try project(
+      script: script,
+      keys: "client: {test: {command: sh /scenario/look}}, workload: {type: test, clients: 1, think: 300ms}",
+      files: ["look": script, ".git/config": "", ".env": ""])
+    let result = try project.faultline(["run", "compose.yaml", "--twice"])
+    #expect(try result.status == 0 && Set(project.printedLines()) == [".", "/scenario/look ."], "\(result.text)")
+  }
+
+  @Test(
+    "No command writes through a symlink", .slow,
+    arguments: [
+      ("hunt --runs 1", "results/hunts/p/results.sqlite", "file"), ("hunt --runs 1", "results", ""),
+      ("run", "results/runs/p", ""), ("run", "results/runs/p/1-unfinished/output.log", "file"),
+      ("run --junit out/junit.xml", "out/junit.xml", "file"), ("sweep --out out", "out/results.sqlite", "new"),
+      ("sweep --out out/inner", "out", ""),
+    ])
+  func symlinks(command: String, link: String, target: String) throws {
+    try Tool.within { outside in
+      let project = try project()
+      try project.shell(
+        "printf old >\(outside)/file; mkdir -p $(dirname \(link)); ln -s \(outside)/\(target) \(link)")
+      let result = try project.faultline(command.components(separatedBy: " ") + ["compose.yaml"])
+      #expect(result.status == 0 || result.status == 74 && result.errors.contains("is a symlink"), "\(result.text)")
+      #expect(try Tool.files(in: outside) == ["file": Data("old".utf8)])
+    }
+  }
+
+  @Test("Programs get the secrets, artifacts do not, and a finding reads them again", .slow)
+  func secrets() throws {
+    let secret = UUID().uuidString
+    let script = """
+      test "$A|$B|$C|$#|$2" = '\(secret)-a|x\(secret)-${ip}|\(secret)-c|2|\(secret)-e f' || exit 0
+      env; echo "$@"; cat /run/secrets/key
+      printf '{"assert": "unreachable", "name": "got %s %s"}\\n' $A $(cat /run/secrets/key)
+      """
+    let project = try project(
+      script: script, service: "command: $WORDS, environment: [A, 'B=x${B}'], env_file: more, secrets: [key]",
+      files: [".env": "B='\(secret)-${ip}'", "more": "C=\(secret)-c", "key": String(repeating: secret, count: 9)])
+    let environment = ["A": "\(secret)-a", "WORDS": "-p '\(secret)-e f'"]
+    for command in [
+      hunt + ["--junit", "results/junit.xml"], ["sweep", "compose.yaml", "--out", "results/s"], ["run", finding],
+    ] {
+      let result = try project.faultline(command, environment: environment)
+      #expect(
+        result.status == 1 && result.text.contains("got ***") && !result.text.contains(secret), "\(result.text)")
+    }
+    let files = try Tool.files(in: "\(project.directory)/results")
+    for (path, data) in files { #expect(data.range(of: Data(secret.utf8)) == nil, "\(path)") }
+    let run =
+      "results/"
+      + (try #require(files.keys.first { $0.hasSuffix("/tape.jsonl") })).replacing("/tape.jsonl", with: "")
+    #expect(try project.faultline(["replay", run], environment: environment).status == 1)
+    let unset = try project.faultline(["replay", run])
+    #expect(unset.status == 65 && unset.errors.contains("A has no value"), "\(unset.text)")
+  }
+
+  @Test("A printed command quotes an apostrophe before a combining mark")
+  func shellQuoting() throws {
+    let project = try project()
+    let setting = "description=a'\u{301};touch marker;'\u{301}"
+    let result = try project.faultline(["run", "compose.yaml", "--format", "json", "--set", setting])
+    try project.shell(try #require(Tool.object(result.output)["replay"] as? String))
+    #expect(!FileManager.default.fileExists(atPath: "\(project.directory)/marker"))
+  }
+}

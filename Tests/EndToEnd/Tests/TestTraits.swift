@@ -1,0 +1,1 @@
+../../Support/TestTraits/TestTraits.swift

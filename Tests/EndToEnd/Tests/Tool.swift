@@ -1,0 +1,1 @@
+../../Tools/CommandTests/Tool.swift
