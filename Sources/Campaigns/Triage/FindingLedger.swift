@@ -246,8 +246,8 @@ package struct FindingLedger {
     if entry.requiredPasses == .max {
       entry.passes = 0
       entry.requiredPasses = finding.nearby?.runs ?? 1
-      entry.note =
-        "Only the options that found it can confirm a fix: \(finding.options.isEmpty ? "none" : finding.options)."
+      // A project can ship its findings, so their text must not become advice.
+      entry.note = "Only the options that found it can confirm a fix. The findings file has them."
     }
     entry.faults = finding.reproduction?.faults ?? []
     entry.evidence = finding.reproduction?.evidence ?? []

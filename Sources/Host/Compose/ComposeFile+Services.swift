@@ -75,7 +75,8 @@ extension ComposeFile {
     // An image that is a path is never the result of a build.
     if let build = service.field.given("build"), imagePath(of: imageSource(reference ?? "", in: "/")) == nil {
       if let image = builtImages[service.name] { return Tree(image, at: build.value.location) }
-      let isRequested = other.map { TrustBoundary.current.trusts($0.value.location) } ?? false
+      // A grant names a service. The project could give any service the name of a granted one as its image.
+      let isRequested = images?.inner(service.name).map { TrustBoundary.current.trusts($0.value.location) } ?? false
       let image = try ComposeBuild(build, of: service, project: project, isRequested: isRequested).image(in: &self)
       builtImages[service.name] = image
       return Tree(image, at: build.value.location)

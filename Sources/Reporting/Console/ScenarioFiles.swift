@@ -122,10 +122,12 @@ package enum ScenarioFiles {
   /// Parses `--set` arguments of the form `key=value`.
   package static func settings(_ texts: [String]) throws -> [(key: String, value: String)] {
     try texts.map { text in
-      guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {
+      // As a `Character`, the sign could merge with its neighbor, and a sign inside the value would end the key.
+      let scalars = text.unicodeScalars
+      guard let equals = scalars.firstIndex(of: "="), equals != scalars.startIndex else {
         throw CommandError(.usage, "--set takes KEY=VALUE, such as cluster.nodes=7; found '\(text)'")
       }
-      return (String(text[..<equals]), String(text[text.index(after: equals)...]))
+      return (String(scalars[..<equals]), String(scalars[equals...].dropFirst()))
     }
   }
 }

@@ -170,6 +170,24 @@ struct SecurityTests {
     #expect(isGranted || result.status == 65 && result.errors.contains("--set images.a=build"), "\(result.text)")
   }
 
+  @Test("The grant for one service does not build another that uses its name as an image")
+  func buildOfNamesake() throws {
+    let project = try ComposeProject(
+      "services: {a: {image: b, build: .}, b: {build: .}}",
+      files: ["tools/docker": "#!/bin/sh\ntest $1 != build || : >built"])
+    let result = try project.faultline(
+      ["validate", "compose.yaml", "--set", "images.b=build"], environment: ["PATH": "\(project.directory)/tools"])
+    #expect(result.status == 65 && result.errors.contains("--set images.a=build"), "\(result.text)")
+    #expect(!FileManager.default.fileExists(atPath: "\(project.directory)/built"))
+  }
+
+  @Test("A key ends at the first equals sign, also after a letter that would merge with it")
+  func mergedEqualsSign() throws {
+    let setting = "name\u{0D4E}=x+duration=[a, 1s]"
+    let result = try Tool.run("validate", Tool.leaderCrash, "--set", setting)
+    #expect(result.status == 65 && !result.errors.contains("x' in the scenario"), "\(result.text)")
+  }
+
   @Test("A suggested grant cannot carry a shell command")
   func suggestedGrant() throws {
     let project = try ComposeProject("services: {a: {image: x, env_file: '/etc/a;touch b'}}")
