@@ -87,7 +87,9 @@ def runs_until_found(program, hunt, seed, limits):
                         if runs <= limit and shows(hunt.bugs[name], *run):
                             found.setdefault(name, runs)
             process.send_signal(signal.SIGINT)
-        if has_exited and not runs:
+        has_crashed = process.returncode < 0 and process.returncode != -signal.SIGINT
+        has_ignored_a_failure = found and process.returncode == 0
+        if not runs or has_crashed or has_ignored_a_failure:
             log.seek(0)
             sys.exit(f"error: the hunt in {hunt.scenario} exited with {process.returncode}:\n{log.read()}")
     return found

@@ -18,6 +18,8 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 RECORDED = ROOT / ".ci/instructions.json"
 TOLERANCE = 0.03
+# A larger gain must be recorded. It would hide later slowdowns, or it means that the simulation did not run.
+MAX_UNRECORDED_GAIN = 0.1
 NO_FILES = ["--artifacts=none"]
 # The arguments of `faultline run`. The runs are short, because Cachegrind is about 30 times slower.
 SIMULATIONS = {
@@ -61,10 +63,10 @@ def compare(counts, recorded):
     has_passed = True
     for name, count in counts.items():
         change = count / recorded[name] - 1
-        is_slower = change >= TOLERANCE
+        is_expected = -MAX_UNRECORDED_GAIN < change < TOLERANCE
         advice = "; record the gain with --record" if change <= -TOLERANCE else ""
-        print(f"{'✗' if is_slower else '✓'} {name}: {count:,} instructions, {change:+.1%}{advice}")
-        has_passed &= not is_slower
+        print(f"{'✓' if is_expected else '✗'} {name}: {count:,} instructions, {change:+.1%}{advice}")
+        has_passed &= is_expected
     return has_passed
 
 
@@ -81,9 +83,7 @@ def main():
     if arguments.record:
         RECORDED.write_text(json.dumps(recorded | {configuration: counts}, indent=2) + "\n")
     elif not compare(counts, recorded[configuration]):
-        sys.exit(
-            "If the slowdown is deliberate, run this command with --record, and give the reason in the commit."
-        )
+        sys.exit("If the change is deliberate, run this command with --record, and give the reason in the commit.")
 
 
 if __name__ == "__main__":

@@ -72,8 +72,8 @@ def test_a_failed_step_ends_only_its_own_nightly_part():
     assert done.stdout.endswith("FAILED with exit code 1 in step: parts broken\n")
 
 
-@pytest.mark.parametrize("count, passes", [(900, True), (1029, True), (1030, False)])
-def test_three_percent_more_instructions_fail_the_gate(count, passes):
+@pytest.mark.parametrize("count, passes", [(1, False), (901, True), (1029, True), (1030, False)])
+def test_a_slowdown_or_an_unrecorded_gain_fails_the_instruction_gate(count, passes):
     assert instruction_gate.compare({"a": count, "b": 5}, {"a": 1000, "b": 5}) == passes
 
 

@@ -24,6 +24,7 @@ struct LauncherTests {
       try Tool.install(
         script: """
           #!/bin/sh
+          [ -z "$LIST_FAILS" ] || exit 139
           [ "$3" != --list-tests ] || exec printf 'StorageTests.A/a()\\nRaftTests.B/b()\\n'
           echo "$FAULTLINE_TESTS" "$@" >>../runs
           cat ../results
@@ -37,6 +38,7 @@ struct LauncherTests {
           echo "[3/7] Compiling Storage Journal.swift"
           sleep "${BUILD_SECONDS:-0}"
           [ -z "$BUILD_FAILS" ] || { echo "error: no such module"; exit 1; }
+          [ -z "$EDIT" ] || echo "$EDIT" >Sources/a.swift
           mkdir -p .build/$3
           printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "$3 ${FAULTLINE_COMMIT:-unknown}" >.build/$3/faultline
           chmod +x .build/$3/faultline
@@ -96,6 +98,25 @@ struct LauncherTests {
       try copy.shell(
         "home/faultline run x && touch -d 2040-01-01 home/.build/debug/faultline && home/faultline run x")
       #expect(copy.builds == 2)
+    }
+  }
+
+  @Test("The launcher rebuilds after an edit during a build, even if the edit is undone")
+  func editedDuringBuild() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      try copy.shell("EDIT=two home/faultline run x")
+      try copy.write("one", to: "home/Sources/a.swift")
+      try copy.shell("home/faultline run x")
+      #expect(copy.builds == 2)
+    }
+  }
+
+  @Test("`test` fails if a test executable crashes before it lists its tests")
+  func crashedListing() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let output = try Copy(in: directory).shell("LIST_FAILS=1 home/faultline test 2>&1; echo $?")
+      #expect(output.hasSuffix("could not list its tests\n70"))
     }
   }
 
