@@ -60,9 +60,19 @@ extension ResultSet {
             "UPDATE points SET command = ? WHERE set_id = ? AND point = ?", [point.command, id, number])
         }
       }
-      return id
+      return try verified(id, holds: plan)
     }
-    return try write { try Self.insert(plan, $0) }
+    return try verified(write { try Self.insert(plan, $0) }, holds: plan)
+  }
+
+  /// Returns `id` if readers find no other commands for the plan's scenario than the plan's. A forged database could
+  /// keep its own despite what was written.
+  private func verified(_ id: Int64, holds plan: PlannedSet) throws(ResultError) -> Int64 {
+    let stored = try sets().map(\.set).filter { $0.scenario == plan.scenario }
+    guard stored.map(\.points) == [plan.points] else {
+      throw .bad(path: path, "is damaged: found other commands for '\(plan.scenario)'; expected those just written")
+    }
+    return id
   }
 
   static func insert(_ plan: PlannedSet, _ database: Database) throws -> Int64 {

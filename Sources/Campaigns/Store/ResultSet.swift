@@ -128,7 +128,8 @@ package struct ResultSet: Sendable {
         path: path, "has format \(found.format); expected \(ResultSchema.format), which this version reads")
     }
     let damage = try read { database -> String? in
-      let checkResult = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
+      // `quick_check` would trust the indexes, and with them the uniqueness of keys.
+      let checkResult = try database.first(String.self, "PRAGMA integrity_check(1)") ?? "ok"
       guard checkResult == "ok" else { return "\(checkResult); expected intact results" }
       return try ResultSchema.damage(in: database)
     }

@@ -102,9 +102,13 @@ package enum ScenarioFiles {
     return name.hasSuffix(".yaml") || name.hasSuffix(".yml")
   }
 
-  /// Returns the scenario files directly in a directory, sorted by name, or nil if `path` is not a directory.
+  /// Returns the scenario files directly in a directory, sorted by name, or nil if `path` does not name a directory.
+  ///
+  /// A path that looks like a file's is never expanded. An untrusted project could otherwise make its `compose.yaml` a
+  /// directory of scenarios, which would be trusted.
   package static func yamlFiles(in path: String) -> [String]? {
-    guard path.isDirectory else { return nil }
+    let looksLikeFile = isScenario(path) || path.lowercased().hasSuffix(".json") || path.hasComposeName
+    guard path.isDirectory, path.hasSuffix("/") || !looksLikeFile else { return nil }
     let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
     return names.filter { isScenario($0) && !$0.hasPrefix(".") && $0 != findingsName }.sorted().map {
       path.appendingPath($0)
@@ -114,7 +118,7 @@ package enum ScenarioFiles {
   /// Warns about skipped directory entries that look like scenarios, so that a CI job does not silently run fewer
   /// scenarios than intended.
   package static func warnAboutSkippedEntries(in paths: [String]) {
-    for path in paths where path.isDirectory {
+    for path in paths where yamlFiles(in: path) != nil {
       if let skipped = SkippedEntries(path) { Terminal.log("\(path): not included: \(skipped.list)\n") }
     }
   }

@@ -35,8 +35,13 @@ extension Tree {
     hasComposeName || (whole.inner("services") ?? whole.inner("include")) != nil && whole.inner("faultline") == nil
   }
 
-  var hasComposeName: Bool {
-    let name = location.file.pathParts.last ?? ""
+  var hasComposeName: Bool { location.file.hasComposeName }
+}
+
+extension String {
+  /// Whether this path ends in a name that Compose files have.
+  package var hasComposeName: Bool {
+    let name = pathParts.last ?? ""
     return name.hasPrefix("compose.") || name.hasPrefix("docker-compose")
   }
 }

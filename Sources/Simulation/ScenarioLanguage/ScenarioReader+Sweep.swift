@@ -48,9 +48,10 @@ extension ScenarioReader {
     }
     var variations: [Variation] = []
     var points = 1
+    var earlierPaths: [[Substring]] = []
     for entry in entries {
-      let firsts = entry.key.split(separator: "+").map { String($0.prefix { $0 != "." }) }
-      guard Set(firsts).isDisjoint(with: ["faultline", "name", "seed", "sweep"]) else {
+      let paths = entry.key.split(separator: "+").map { $0.split(separator: ".") }
+      guard Set(paths.compactMap(\.first)).isDisjoint(with: ["faultline", "name", "seed", "sweep"]) else {
         throw ScenarioError(
           at: entry.location, "\(field.name): \(quoted(entry.key)) cannot be varied in a sweep")
       }
@@ -61,6 +62,15 @@ extension ScenarioReader {
           at: entry.location,
           "\(field.name): found \(quoted(entry.key)); expected a key that grants no privileges and has no '='")
       }
+      // Nor may their effect depend on their order, which differs for a Compose file.
+      let overlaps = paths.contains { path in
+        earlierPaths.contains { path.starts(with: $0) || $0.starts(with: path) }
+      }
+      if overlaps, !TrustBoundary.current.trusts(entry.location) {
+        throw ScenarioError(
+          at: entry.location, "\(field.name): found \(quoted(entry.key)); expected a key that overlaps no other")
+      }
+      earlierPaths += paths
       let alternatives = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
       let trees = try alternatives.oneOrMore("at least one alternative").map { field throws(ScenarioError) in
         try Tree.Entry(key: entry.key, location: entry.location, value: field.value).renamingKeys().value

@@ -67,6 +67,39 @@ struct DamagedSetTests {
     }
   }
 
+  private static func addScenario(named name: String, to directory: String) throws {
+    try change(
+      directory,
+      """
+      INSERT INTO sets SELECT 2, '\(name)', path, text, version, build, first_seed, last_seed FROM sets;
+      INSERT INTO points SELECT 2, point, settings, './faultline run planted.yaml' FROM points;
+      """)
+  }
+
+  @Test("A database whose keys are not unique is rejected")
+  func forgedKeys() throws {
+    try Sets.within { (directory: String) throws -> Void in
+      try Self.make(directory)
+      try Self.addScenario(named: "storn", to: directory)
+      let file = URL(fileURLWithPath: "\(directory)/results.sqlite")
+      let bytes = try [UInt8](Data(contentsOf: file))
+      try Data(bytes.replacing("storn".utf8, with: "storm".utf8)).write(to: file)
+      #expect(throws: ResultError.self) { try ResultSet.open(directory) }
+    }
+  }
+
+  @Test("A scenario whose name only SQLite can tell from the plan's cannot keep its commands")
+  func namesake() throws {
+    try Sets.within { (directory: String) throws -> Void in
+      var plan = Sets.plan()
+      plan.scenario = "caf\u{E9}"
+      let results = try Sets.make(directory, plan)
+      try Self.addScenario(named: "cafe\u{301}", to: directory)
+      let error = #expect(throws: ResultError.self) { try results.enter(plan) }
+      #expect(error?.description.contains("found other commands") == true)
+    }
+  }
+
   @Test("A value of the wrong type is rejected in every column of every table", .slow)
   func everyColumn() throws {
     try Sets.within { (directory: String) throws -> Void in

@@ -34,6 +34,7 @@ struct SecurityTests {
       ("sweep: {vary: {cluster.server.directory: [/etc]}}", "/etc is outside"),
       ("sweep: {vary: {cluster.server.allow_volumes: [/], cluster.server: [{}]}}", "grants no privileges"),
       ("sweep: {vary: {'cluster.server.mounts+cluster.server.files.a=[/home, x] #': [[[], x]]}}", "has no '='"),
+      ("sweep: {vary: {workload+duration: [[{rate: x}, 3s]], workload.rate: [2/s]}}", "overlaps no other"),
       ("privileges: {read: /}", "only be set in the scenario file"),
       ("extends: /etc/passwd", "only be set in the scenario file"),
     ])
@@ -45,6 +46,17 @@ struct SecurityTests {
     try project.shell("ln -s /etc up")
     let result = try project.faultline(["validate", "compose.yaml"] + wrappers.keys)
     #expect(result.status == 65 && result.errors.ranges(of: error).count == 4, "\(result.text)")
+  }
+
+  @Test(
+    "A directory with the name of a Compose file is not run as a directory of scenarios",
+    arguments: ["compose.yaml", "docker-compose", "stack.yml", "stack.json"])
+  func directoryAsFile(name: String) throws {
+    let scenario = try String(contentsOfFile: Tool.leaderCrash, encoding: .utf8)
+    let project = try ComposeProject("", files: ["p/\(name)/trusted.yaml": scenario])
+    let result = try project.faultline(["validate", "p/\(name)"])
+    #expect(result.status == 65 && result.errors.contains("directory"), "\(result.text)")
+    #expect(try project.faultline(["validate", "p/\(name)/"]).status == 0)
   }
 
   @Test("Neither init nor a sweep gives a project access to its parent directory")
