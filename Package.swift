@@ -13,7 +13,7 @@ let hot = [
 let cold = [
   "Reporting/Artifacts", "Reporting/Console", "Campaigns/Executor", "Campaigns/Runner", "Campaigns/Triage",
   "Campaigns/Strategies", "Library/Hunting", "Library/Command", "Checking/HistoryChecking", "Tools/Transcripts",
-  "Tools/Mutants", "Tools/ReferenceExperiments",
+  "Tools/ReferenceExperiments",
 ]
 
 /// The modules that a release build optimizes with the branch counts in `Sources/release.profdata`.
@@ -271,10 +271,8 @@ let tools: [Target] = [
   executable("LiveCommand", "Command IncludedPrograms Live"),
   target("Tools/Transcripts", "Primitives Raft"),
   target("Tools/ReferenceExperiments", "RaftKVProgram Run Text Executor Statistics"),
-  target("Tools/Mutants", "Run Statistics HTML"),
   // The benchmarks compile their references when they run.
-  executable(
-    "Lab", "Command IncludedPrograms Transcripts ReferenceExperiments Mutants", exclude: ["Benchmarks/Reference"]),
+  executable("Lab", "Command IncludedPrograms Transcripts ReferenceExperiments", exclude: ["Benchmarks/Reference"]),
 ]
 
 let allTests: [Target] = [
@@ -307,13 +305,12 @@ let allTests: [Target] = [
   tests("Checking/Run", "TestSupport Strategies"),
   tests("Reporting/Telemetry", "TestSupport Observability"),
   tests("Reporting/Text", "Text"),
-  tests("Reporting/HTML", "HTML Mutants"),
+  tests("Reporting/HTML", "HTML"),
   tests("Campaigns/Store", "SQL Store"),
   tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
   tests("Library/Faultline", "Faultline Testing Hunting"),
   // Runs the built executables. The package in Tests/EndToEnd has the slow tests of this kind.
   tests("Tools/Command", "Primitives"),
-  tests("Tools/Mutants", "Mutants"),
   tests("Tools/ReferenceExperiments", "TestSupport ReferenceExperiments"),
   // Reads the sources.
   tests("Tools/Architecture", ""),

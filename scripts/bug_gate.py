@@ -18,15 +18,18 @@ import tempfile
 import time
 from typing import NamedTuple
 
+import mutants
 import scenarios
 import scoreboard
 import services
-from mutants import blind
 from scoreboard import Bug
 
 RECORDED = scenarios.SCENARIOS.parent / ".ci/runs-until-found.tsv"
 SEEDS = [1, 2, 3]
 POLL_SECONDS = 0.1
+VIOLATION_CODE, CRASH_CODE = 1, 70
+VERDICT_CODES = [0, VIOLATION_CODE, 2]
+INTERRUPTED_CODES = [130, -signal.SIGINT]
 
 
 class Hunt(NamedTuple):
@@ -35,7 +38,7 @@ class Hunt(NamedTuple):
     scenario: pathlib.Path
     settings: list
     bugs: dict
-    # The mutant that is selected in the executable of `scripts/mutants/blind.py combine`.
+    # The mutant that is selected in the executable of `scripts/mutants.py build`.
     mutant: str = ""
 
 
@@ -58,10 +61,12 @@ def all_hunts():
             yield Hunt(scoreboard.SERVERS / f"{scenario}.yaml", settings, bugs)
     for bug in sum(services.SETS.values(), []):
         yield Hunt(bug.scenario, [], {f"services/{bug.name}": Bug(bug.name, "", bug.symptom)})
-    boards = [("mutants", blind.MUTANTS / "hunt.yaml", blind.RAFT_PATCHES)]
-    boards += [(scenario.stem, scenario, blind.HEALING_PATCHES) for scenario in blind.HEALING_HUNTS]
-    for board, scenario, patches in boards:
-        for name in (patch.stem for patch in patches):
+    boards = [("mutants", mutants.PATCHES / "hunt.yaml", mutants.RAFT)]
+    boards += [
+        (path.stem, path, mutants.HEALING) for path in sorted(scenarios.SCENARIOS.glob("healing/hunt-*.yaml"))
+    ]
+    for board, scenario, planted in boards:
+        for name in (mutant.id for mutant in planted):
             # Any failure counts, because the unmodified program has none.
             yield Hunt(scenario, [], {f"{board}/{name}": Bug(name, "", ".")}, name)
 
@@ -76,7 +81,7 @@ def runs_until_found(program, hunt, seed, limits):
     with tempfile.TemporaryDirectory() as out, tempfile.TemporaryFile("w+") as log:
         command = [program, "hunt", hunt.scenario, *(f"--set={each}" for each in hunt.settings)]
         command += [f"--seed={seed}", f"--runs={max(limits.values())}", "--jobs=1", "--no-report", f"--out={out}"]
-        with subprocess.Popen(command, env=os.environ | {"DEFECT": hunt.mutant}, stdout=log, stderr=log) as process:
+        with subprocess.Popen(command, env=os.environ | {"MUTANT": hunt.mutant}, stdout=log, stderr=log) as process:
             has_exited = False
             while not has_exited and any(name not in found and runs < limit for name, limit in limits.items()):
                 time.sleep(POLL_SECONDS)
@@ -87,9 +92,11 @@ def runs_until_found(program, hunt, seed, limits):
                         if runs <= limit and shows(hunt.bugs[name], *run):
                             found.setdefault(name, runs)
             process.send_signal(signal.SIGINT)
-        has_crashed = process.returncode < 0 and process.returncode != -signal.SIGINT
-        has_ignored_a_failure = found and process.returncode == 0
-        if not runs or has_crashed or has_ignored_a_failure:
+        expected_codes = INTERRUPTED_CODES + ([VIOLATION_CODE] if found else VERDICT_CODES)
+        # A mutant may also trap.
+        if hunt.mutant:
+            expected_codes += [CRASH_CODE]
+        if not runs or process.returncode not in expected_codes:
             log.seek(0)
             sys.exit(f"error: the hunt in {hunt.scenario} exited with {process.returncode}:\n{log.read()}")
     return found

@@ -99,3 +99,14 @@ def test_the_bug_gate_fails_if_hunts_lose_a_bug(tmp_path, regression, code, text
     command = [sys.executable, bug_gate.__file__, program, "windows", "--records", records]
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert done.returncode == code and text in done.stdout, done.stdout
+
+
+@pytest.mark.parametrize("code", [0, 2, 70])
+def test_the_bug_gate_fails_if_a_hunt_stores_a_bug_but_does_not_report_it(tmp_path, code):
+    program = tmp_path / "faultline"
+    program.write_text(f'#!/bin/sh\ntrap : INT\n"{ROOT}/faultline" "$@"\nexit {code}\n')
+    program.chmod(0o755)
+    subprocess.run(["sh", ROOT / "scenarios/servers/crashes/build.sh"], check=True)
+    (hunt,) = (hunt for hunt in bug_gate.all_hunts() if "known/sqlite-journal" in hunt.bugs)
+    with pytest.raises(SystemExit, match=f"exited with {code}"):
+        bug_gate.runs_until_found(program, hunt, seed=1, limits={"known/sqlite-journal": 2})

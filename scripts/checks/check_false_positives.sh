@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fuzzes correct programs for about SECONDS on one core, and fails on any finding.
+# Fuzzes correct programs for about SECONDS on one core, and fails on any finding, or if few runs are conclusive.
 # Usage: check_false_positives.sh PROGRAM SECONDS DIRECTORY
 # Running the command again resumes the hunts. For different runs, set SEED and use a new directory.
 set -euo pipefail
@@ -38,4 +38,12 @@ done
 for defect in file recovery line function; do
   hunt "$defect" 10 "$servers/hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
+python3 - "$out"/*/ <<'PY'
+import collections, json, sys
+runs = collections.Counter()
+for directory in sys.argv[1:]:
+    runs.update(json.load(open(f"{directory}/report.json"))["scenarios"][0]["runs"])
+print(runs.total(), "runs:", dict(runs))
+sys.exit(runs["pass"] <= 0.9 * runs.total())
+PY
 exit $status

@@ -216,10 +216,13 @@ def main():
     clusters = {path: YAML(typ="safe").load(resolved(path))["cluster"] for path in options.scenarios}
     with concurrent.futures.ThreadPoolExecutor(len(clusters)) as pool:
         native = {path: pool.submit(run_natively, cluster, options.seconds) for path, cluster in clusters.items()}
-        hosted = {path: warnings(run_hosted(cluster, options)) for path, cluster in clusters.items()}
+        hosted = {path: run_hosted(cluster, options) for path, cluster in clusters.items()}
     unknown = 0
-    for path, found in hosted.items():
-        expected = warnings(native[path].result())
+    for path, lines in hosted.items():
+        found, expected = warnings(lines), warnings(native[path].result())
+        if native[path].result() and not lines:
+            unknown += 1
+            print(f"✗ {path}: found no output; expected some, as in the native run")
         print(f"{path}: {len(found)} kinds of warnings hosted, {len(expected)} natively")
         for line in (line for kind, line in found.items() if kind not in expected):
             reason = next((reason for pattern, reason in KNOWN.items() if re.search(pattern, line)), None)

@@ -9,8 +9,6 @@ package final class ChildProcess {
     case inherited
     /// Merges standard error into the child's standard output.
     case output
-    /// Writes standard error to a file, replacing its content.
-    case file(String)
     /// Captures only the beginning of standard error, because a crashing process prints the cause before its
     /// backtrace.
     case kept
@@ -31,8 +29,6 @@ package final class ChildProcess {
     package let status: Int32?
     /// The signal that terminated the process, or 0.
     package let signal: Int32
-    /// The CPU time of the process and of all children that it waited for.
-    package let cpuSeconds: Double
   }
 
   /// The error thrown when a child process cannot be started.
@@ -83,7 +79,6 @@ package final class ChildProcess {
     switch kind {
     case .inherited: break
     case .output: posix_spawn_file_actions_adddup2(&actions, 1, 2)
-    case .file(let path): posix_spawn_file_actions_addopen(&actions, 2, path, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
     case .kept, .copied: posix_spawn_file_actions_adddup2(&actions, ends[5], 2)
     }
     for descriptor in isDetached ? Self.inheritedDescriptors : [] {
@@ -236,13 +231,9 @@ package final class ChildProcess {
   /// Returns the child's exit status without blocking, or nil if it is still running.
   package func pollExitStatus() -> ExitStatus? {
     var status: Int32 = 0
-    var usage = rusage()
-    if exitStatus == nil, wait4(identifier, &status, WNOHANG, &usage) == identifier {
+    if exitStatus == nil, waitpid(identifier, &status, WNOHANG) == identifier {
       let signal = status & 0x7F
-      let times = [usage.ru_utime, usage.ru_stime]
-      exitStatus = ExitStatus(
-        status: signal == 0 ? status >> 8 & 0xFF : nil, signal: signal,
-        cpuSeconds: times.reduce(0) { $0 + Double($1.tv_sec) + Double($1.tv_usec) / 1_000_000 })
+      exitStatus = ExitStatus(status: signal == 0 ? status >> 8 & 0xFF : nil, signal: signal)
     }
     return exitStatus
   }

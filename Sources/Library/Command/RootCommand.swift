@@ -66,7 +66,7 @@ struct RootCommand: AsyncParsableCommand {
     if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
       !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
     {
-      if ["digests", "mutants", "reference-experiments", "raft-script", "headers", "bench"].contains(word) {
+      if ["digests", "reference-experiments", "raft-script", "headers", "bench"].contains(word) {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
       if word == "coverage" { return "'coverage' was removed; use 'sweep', which counts rare events" }

@@ -11,8 +11,8 @@ import FaultlineIncludedPrograms
     abstract: "Test and measure Faultline itself. These commands are for its maintainers.",
     version: Version.text,
     subcommands: [
-      DigestsCommand.self, MutantsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self,
-      HeadersCommand.self, BenchCommand.self,
+      DigestsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self, HeadersCommand.self,
+      BenchCommand.self,
     ])
 
   static func main() async {

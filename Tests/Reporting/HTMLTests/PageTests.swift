@@ -1,5 +1,4 @@
 import FaultlineHTML
-import FaultlineMutants
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineText
@@ -7,7 +6,7 @@ import Foundation
 import FoundationXML
 import Testing
 
-@Suite("HTML reports for branches and mutants")
+@Suite("HTML reports for branches")
 struct PageTests {
   private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 
@@ -47,23 +46,6 @@ struct PageTests {
     ])
   func branchPage(shares: [Double], expectedText: String) {
     #expect(Self.text(Self.branch(shares).bytes).contains(expectedText))
-  }
-
-  @Test("The mutant report has a curve for each detected mutant and a band for every mutant")
-  func detectionPage() {
-    func defect(_ id: String, mean: Double?, atMost: Double?) -> DetectionReport.Defect {
-      DetectionReport.Defect(
-        id: id, sentence: "A <defect>.", kind: "safety", scenario: mean == nil ? "" : "hunt", checker: "judge",
-        mean: mean, atLeast: mean.map { $0 / 2 } ?? 100, atMost: atMost)
-    }
-    let defects = [
-      defect("D1", mean: 1, atMost: 1.4), defect("D2", mean: 40, atMost: 90), defect("D3", mean: nil, atMost: nil),
-    ]
-    let page = Self.text(DetectionReport(headline: "2 of 3 found.", seeds: 300, defects: defects).bytes)
-    #expect(page.components(separatedBy: "class=\"curve\"").count == 3)
-    #expect(page.components(separatedBy: "class=\"band\"").count == 4)
-    #expect(page.contains("40 (20 to 90)") && page.contains("more than 100") && page.contains("A &lt;defect&gt;."))
-    for drawing in Self.drawings(page) { #expect(XMLParser(data: Data(drawing.utf8)).parse(), "\(drawing)") }
   }
 }
 

@@ -153,6 +153,31 @@ struct LauncherTests {
     }
   }
 
+  @Test("An interrupted build leaves no log behind")
+  func interrupted() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let command = """
+        mkdir logs
+        TMPDIR=$PWD/logs BUILD_SECONDS=600 setsid sh -c 'echo $$ >group && exec home/faultline schema' 2>&1 |
+          { grep -q 'step 3' && kill -TERM -"$(cat group)"; cat >/dev/null; }
+        ls logs
+        """
+      #expect(try Copy(in: directory).shell(command) == "")
+    }
+  }
+
+  @Test("`test --all` fails if a slow test is left out")
+  func slowTestSkipped() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      let results = "✔ Test a() passed after 1 seconds.\n➜ Test b() skipped: \"needs --all\"\n"
+      try copy.write(results, to: "results")
+      try copy.write("0", to: "code")
+      #expect(try copy.shell("home/faultline test storage; echo $?").hasSuffix("\n0"))
+      #expect(try copy.shell("home/faultline test --all storage; echo $?").hasSuffix("\n1"))
+    }
+  }
+
   @Test("`test` runs one area, rejects an unknown one, and fails in CI if a test is skipped")
   func areas() throws {
     try Tool.within { (directory: String) throws -> Void in

@@ -5,12 +5,10 @@
                             build passes, and writes scenarios/regressions/ID-CHECKER-NUMBER.yaml
     measure                 shrinks the original failure of every regression again, and prints results/shrink.md
 
-Both use the mutants that `./faultline-lab --release mutants --build` writes to .build/mutants/bin, and the unmodified build
-("core") in .build/release.
+Both use the executable of `scripts/mutants.py build`.
 """
 
 import glob
-import json
 import os
 import re
 import statistics
@@ -19,22 +17,12 @@ import sys
 import tempfile
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-REGRESSIONS = os.path.join(ROOT, "scenarios/regressions")
-PROGRAMS = os.path.join(ROOT, ".build/mutants/bin")
+from mutants import PROGRAM, REGRESSIONS, ROOT, build, outcomes
+
 BUDGET = 60
-# The number of seeds with which a regression must fail on its mutant and pass on the unmodified build.
-SEEDS = 50
+# The seeds with which a regression must fail on its mutant and pass on the unmodified build.
+SEEDS = range(1, 51)
 SIZE = re.compile(r"([\d,]+) faults?, ([\d,]+) operations?, ([\d,]+) nodes? and ([^,]+?)(?: of|, in)")
-
-
-def program(name):
-    found = glob.glob(f"{PROGRAMS}/{name}-*-release") if name != "core" else [f"{ROOT}/.build/release/faultline"]
-    if len(found) != 1:
-        sys.exit(
-            f"{PROGRAMS}: found {len(found)} executables for {name}; expected one, from ./faultline-lab --release mutants --only {name} --build"
-        )
-    return found[0]
 
 
 def hunts():
@@ -45,50 +33,9 @@ def hunts():
 def shrink(mutant, hunt, seed, out):
     """Shrinks a failure. Returns the elapsed seconds, or None if the run does not fail."""
     start = time.monotonic()
-    result = subprocess.run(
-        [
-            program(mutant),
-            "shrink",
-            hunts()[hunt],
-            "--seed",
-            seed,
-            "--pin",
-            "--for",
-            f"{BUDGET}s",
-            "--out",
-            out,
-            "--quiet",
-        ]
-    )
+    options = [f"--seed={seed}", "--pin", f"--for={BUDGET}s", f"--out={out}", "--quiet"]
+    result = subprocess.run([PROGRAM, "shrink", hunts()[hunt], *options], env=os.environ | {"MUTANT": mutant})
     return time.monotonic() - start if result.returncode == 0 else None
-
-
-def outcomes(executable, path, first, last, *settings):
-    """Returns the set of outcomes over a seed range: each run's first violation, 'pass' or 'inconclusive'."""
-    result = subprocess.run(
-        [
-            executable,
-            "run",
-            path,
-            "--seeds",
-            f"{first}..{last}",
-            *settings,
-            "--format",
-            "json",
-            "--quiet",
-            "--artifacts",
-            "none",
-        ],
-        capture_output=True,
-        text=True,
-    )
-    found = []
-    for line in result.stdout.splitlines():
-        run = json.loads(line)
-        violated = [each["name"] for each in run["expectations"] if each["verdict"] in ("violation", "violated")]
-        failures = [each["invariant"] for each in run["violations"]] + violated
-        found.append(failures[0] if run["verdict"] == "violation" else run["verdict"])
-    return set(found) if len(found) == last - first + 1 else {"crash"}
 
 
 def nanoseconds(text):
@@ -118,10 +65,10 @@ def keep(mutant, hunt, seed):
             longer = re.sub(r"^duration: .*$", f"duration: {end}ms", body, flags=re.M) if extra_ms else body
             open(small, "w").write(longer + "\n")
             own = int((re.search(r"^seed: (\d+)$", body, re.M) or [0, 1])[1])
-            failures = outcomes(program(mutant), small, 1, SEEDS) | outcomes(program(mutant), small, own, own)
-            baseline = outcomes(program("core"), small, 1, SEEDS) | outcomes(program("core"), small, own, own)
+            failures = {*outcomes(mutant, small, SEEDS), *outcomes(mutant, small, [own])}
+            baseline = {*outcomes("", small, SEEDS), *outcomes("", small, [own])}
             # The unmodified build must also pass if simultaneous events are reordered.
-            baseline |= outcomes(program("core"), small, 1, SEEDS, "--set", "ties=seeded")
+            baseline |= {*outcomes("", small, SEEDS, "--set=ties=seeded")}
             verdicts.append(f"+{extra_ms} ms {'/'.join(sorted(failures))}, core {'/'.join(sorted(baseline))}")
             if len(failures) == 1 and baseline == {"pass"} and not failures & {"pass", "inconclusive"}:
                 return write(mutant, failures.pop(), comments, longer, where)
@@ -198,8 +145,7 @@ The median time was {statistics.median(times):.1f} s.
 
 ## Method
 
-    ./faultline-lab --release mutants --regressions
-    python3 scripts/mutants/regressions.py measure > results/shrink.md
+    scripts/shrink_mutants.py measure > results/shrink.md
 
 The scenarios in `scenarios/regressions` come from failures that hunts found in
 [mutants](mutants.md). The script shrinks each original failure again with
@@ -227,8 +173,10 @@ fixed, so that it fails with every seed.
 
 
 if sys.argv[1:2] == ["keep"] and len(sys.argv) == 5:
+    build()
     print(keep(*sys.argv[2:]))
 elif sys.argv[1:] == ["measure"]:
+    build()
     measure()
 else:
     sys.exit(__doc__)
