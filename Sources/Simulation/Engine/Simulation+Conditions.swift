@@ -27,7 +27,9 @@ package struct ActiveFaultReference: Hashable, Sendable {
 
 /// Diagnostic queries that explain why a cluster makes no progress.
 extension Simulation {
-  package func state(ofProcess index: Int) -> ProcessState { processes[index].state }
+  /// Switch on this, and not on `processes[index].state`. Unspecialized code would keep a copy of the process for the
+  /// whole statement, so that a step in it would copy every array that the program changes.
+  @inlinable package func state(ofProcess index: Int) -> ProcessState { processes[index].state }
 
   package func condition(of index: Int) -> HostCondition {
     let process = processes[index]

@@ -230,7 +230,7 @@ extension Simulation {
       if links.links[number].profile.transport == .stream { resetStream(of: delivery) }
       return
     }
-    switch processes[target].state {
+    switch state(ofProcess: target) {
     case .up:
       counts.delivered &+= 1
       let from = Endpoint(links.links[number].from)

@@ -137,7 +137,7 @@ extension Simulation {
   mutating func setServiceTime(_ index: Int, _ service: Distribution?) {
     slowProcesses += (service == nil ? 0 : 1) - (processes[index].service == nil ? 0 : 1)
     processes[index].service = service
-    switch processes[index].state {
+    switch state(ofProcess: index) {
     case .up where service != nil: processes[index].state = .slow
     case .slow where service == nil: catchUp(index)
     default: break

@@ -10,7 +10,7 @@ extension Simulation {
   /// input in the digest.
   @inlinable
   mutating func dispatch(_ input: Input<P>, to index: Int, _ context: TraceContext?, fingerprint: UInt64) {
-    switch processes[index].state {
+    switch state(ofProcess: index) {
     case .down: break
     case .up: take(input, by: index, context, fingerprint: fingerprint)
     case .paused:
@@ -172,7 +172,7 @@ extension Simulation {
   @inlinable
   mutating func fire(_ timer: TimerID, of index: Int) {
     timers[index &* StepLimits.timers &+ Int(timer.rawValue)] = nil
-    switch processes[index].state {
+    switch state(ofProcess: index) {
     case .paused:
       processes[index].backlog.append(.timer(timer))
       credit(.inputsDelayed, on: index)

@@ -89,6 +89,8 @@ struct Probe: Program {
   private(set) var lines: [Line] = []
   /// The wall clock at each line, since the year 2000.
   private(set) var walls: [Nanoseconds] = []
+  /// How often `lines` was copied although it had room, because someone else held the probe during a step.
+  private(set) var copies = 0
   private(set) var isReady = false
   /// The file contents at the start of the current incarnation.
   private(set) var disk = StoredFile<Record>([])
@@ -102,7 +104,10 @@ struct Probe: Program {
 
   mutating func step(_ input: Input<Probe>, context: inout StepContext, effects: inout Effects<Probe>) {
     func note(_ heard: ObservedInput) {
+      let hasRoom = lines.count < lines.capacity
+      let storage = lines.withUnsafeBufferPointer { $0.baseAddress }
       lines.append(Line(at: context.monotonic - .zero, heard: heard))
+      if hasRoom, storage != lines.withUnsafeBufferPointer({ $0.baseAddress }) { copies += 1 }
       walls.append(context.wall - Instant(nanoseconds: 946_684_800_000_000_000))
     }
     switch input {

@@ -18,6 +18,16 @@ struct StopTests {
     #expect(harness.simulation.events > harness.simulation.stallLimit)
   }
 
+  @Test("A step changes a program in place, or a long run would take quadratic time")
+  func inPlace() {
+    let sender = Probe(stream(to: 1, count: 20, every: .milliseconds(1)))
+    let writer = Probe((1...20).map { (.milliseconds(Int64($0)), .sync(UInt64($0))) })
+    var harness = ProbeHarness([sender, writer])
+    #expect(harness.run(for: .seconds(1)) == .reached)
+    #expect(harness[1].lines.count > 40)
+    #expect(harness[1].copies == 0)
+  }
+
   @Test("An event budget is exact, and a run in slices equals an uninterrupted one")
   func budget() {
     let probes = [Probe(stream(to: 1, count: 100, every: .milliseconds(1))), Probe()]
