@@ -61,7 +61,6 @@ final class CampaignStore {
     // The results of another command are rejected below, and not discarded.
     if options.isFresh, (try? ResultSet.open(options.directory).kind()) ?? kind == kind {
       try ResultSet.remove(in: options.directory)
-      try Slurm.removeShards(in: options.directory)
     }
     results = try ResultSet.openOrCreate(options.directory, kind: kind)
   }

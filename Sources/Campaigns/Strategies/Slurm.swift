@@ -31,13 +31,6 @@ package struct Slurm {
     "\(directory)/parts/\(number)"
   }
 
-  static func removeShards(in directory: String) throws {
-    for path in ["\(directory)/parts", "\(directory)/slurm"]
-    where FileManager.default.fileExists(atPath: "\(directory)/slurm/array.sh") {
-      try FileManager.default.removeItem(atPath: path)
-    }
-  }
-
   /// Blocks until the merged results have replaced `results`, or Ctrl-C has canceled the jobs.
   func run(from results: ResultSet, _ options: CampaignOptions) throws -> Executor.Stop {
     let directory = URL(fileURLWithPath: options.directory).path
@@ -45,7 +38,10 @@ package struct Slurm {
     // Slurm opens the log files itself, so check for symlinks first.
     try ConfinedPath(directory).rejectSymlinksRecursively()
     let parts = (1...shards).map { Self.directory(ofShard: $0, in: directory) }
-    for part in parts where !ResultSet.exists(in: part) { _ = try ResultSet.merge([directory], into: part) }
+    for part in parts {
+      if options.isFresh { try ResultSet.remove(in: part) }
+      if !ResultSet.exists(in: part) { _ = try ResultSet.merge([directory], into: part) }
+    }
     let line = StatusLine(isOn: !options.isQuiet, logs: true)
     defer { line.clear() }
     // A shard of an earlier attempt resumes, or finds that its results are stale.
@@ -69,7 +65,7 @@ package struct Slurm {
       guard Self.verdictCodes.contains(jobs.exitCode(of: "merge")) else {
         throw CommandError(.internalError, "the shards could not be merged: see \(jobs.directory)/merge.log")
       }
-      try Self.removeShards(in: directory)
+      for path in ["\(directory)/parts", jobs.directory] { try FileManager.default.removeItem(atPath: path) }
       return .complete
     }
     let names = left.prefix(5).map { "\(parts[$0 - 1]) (\(jobs.directory)/\($0).log)" }.joined(separator: ", ")

@@ -119,13 +119,17 @@ package struct SweepGrid {
     scenario.sweep?.seeds = nil
     if scenario.sweep?.variations.isEmpty == true { scenario.sweep = nil }
     let text = ScenarioWriter.yaml(scenario)
-    // The paths of an untrusted `sweep.vary` are already relative to the working directory.
-    let isTrusted = scenario.privileges == nil
     var planned: [PlannedSet.Point] = []
     for (number, (point, pointText)) in zip(grid, texts.isEmpty ? [text] : texts).enumerated() {
-      let varied = point.map { isTrusted ? $0.argument(forScenarioAt: file.path, point: pointText) : $0.text }
-      let arguments =
-        ["run", file.path] + (settings.filter { !$0.hasPrefix("sweep=") } + varied).flatMap { ["--set", $0] }
+      let overrides =
+        if scenario.privileges == nil {
+          settings.filter { !$0.hasPrefix("sweep=") }
+            + point.map { $0.argument(forScenarioAt: file.path, point: pointText) }
+        } else {
+          // Whatever follows `--set` is trusted, so the values of an untrusted file stay in that file.
+          settings + (point.isEmpty ? [] : ["sweep.point=\(number)"])
+        }
+      let arguments = ["run", file.path] + overrides.flatMap { ["--set", $0] }
       planned.append(
         PlannedSet.Point(
           settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(arguments)))

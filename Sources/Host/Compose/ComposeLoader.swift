@@ -44,7 +44,7 @@ struct ComposeLoader {
   /// Parses a Compose file. A file that cannot be opened is reported at `field`, which names it.
   static func read(_ path: String, namedBy field: Field) throws(ScenarioError) -> Tree {
     guard CommandResolver.exists(path), !path.isDirectory else { throw field.mismatch(expected: "a Compose file") }
-    let tree = try YAMLTree.read(text: SourceText.read(path: path), file: path, isCompose: true)
+    let tree = try YAMLTree.read(text: SourceText.read(scenarioAt: path), file: path, isCompose: true)
     return try tree?.renamingKeys() ?? Tree([:], at: FileLocation(file: path))
   }
 

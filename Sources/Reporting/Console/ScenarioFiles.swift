@@ -96,21 +96,17 @@ package enum ScenarioFiles {
     return candidates.first(where: CommandResolver.exists) ?? path
   }
 
-  /// Returns true if the path has a YAML extension.
-  package static func isScenario(_ path: String) -> Bool {
-    let name = path.lowercased()
-    return name.hasSuffix(".yaml") || name.hasSuffix(".yml")
-  }
+  /// Whether a path on the command line names a scenario or a Compose file, rather than a directory.
+  ///
+  /// The name alone decides. An untrusted project could otherwise make its `compose.yaml` a directory of scenarios or a
+  /// stored run, and both are trusted.
+  package static func isScenario(_ path: String) -> Bool { path.hasYAMLExtension || path.hasComposeName }
 
   /// Returns the scenario files directly in a directory, sorted by name, or nil if `path` does not name a directory.
-  ///
-  /// A path that looks like a file's is never expanded. An untrusted project could otherwise make its `compose.yaml` a
-  /// directory of scenarios, which would be trusted.
   package static func yamlFiles(in path: String) -> [String]? {
-    let looksLikeFile = isScenario(path) || path.lowercased().hasSuffix(".json") || path.hasComposeName
-    guard path.isDirectory, path.hasSuffix("/") || !looksLikeFile else { return nil }
+    guard path.isDirectory, !isScenario(path) else { return nil }
     let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-    return names.filter { isScenario($0) && !$0.hasPrefix(".") && $0 != findingsName }.sorted().map {
+    return names.filter { $0.hasYAMLExtension && !$0.hasPrefix(".") && $0 != findingsName }.sorted().map {
       path.appendingPath($0)
     }
   }
@@ -154,7 +150,7 @@ struct SkippedEntries {
         guard !name.hasPrefix(".") else { continue }
         let count = Self.scenarios(below: inside)
         if count > 0 { found.append("the directory \(name) (\(count) scenario\(count == 1 ? "" : "s"))") }
-      } else if name.hasPrefix(".") ? ScenarioFiles.isScenario(name) : Self.looksLikeScenario(name, inside) {
+      } else if name.hasPrefix(".") ? name.hasYAMLExtension : Self.looksLikeScenario(name, inside) {
         found.append(name)
       }
     }
@@ -175,7 +171,7 @@ struct SkippedEntries {
       }
       // The directory of a run contains a copy of its scenario, which is not meant to be run as a test.
       let tape = directory.appendingPath((entry as NSString).deletingLastPathComponent).appendingPath("tape.jsonl")
-      if ScenarioFiles.isScenario(name), !FileManager.default.fileExists(atPath: tape) { count += 1 }
+      if name.hasYAMLExtension, !FileManager.default.fileExists(atPath: tape) { count += 1 }
     }
     return count
   }
@@ -183,7 +179,7 @@ struct SkippedEntries {
   /// Returns true if a file without a YAML extension appears to be a scenario, judging by its name (`old.yaml.txt`,
   /// `old.yaml~`) or its first lines.
   private static func looksLikeScenario(_ name: String, _ path: String) -> Bool {
-    guard !ScenarioFiles.isScenario(name) else { return false }
+    guard !name.hasYAMLExtension else { return false }
     if name.lowercased().contains(".yaml") || name.lowercased().contains(".yml") { return true }
     // Only regular files are read, because reading from a pipe could block.
     let type = (try? FileManager.default.attributesOfItem(atPath: path))?[.type] as? FileAttributeType
@@ -197,5 +193,7 @@ struct SkippedEntries {
 }
 
 extension String {
+  fileprivate var hasYAMLExtension: Bool { [".yaml", ".yml"].contains(where: lowercased().hasSuffix) }
+
   fileprivate func appendingPath(_ name: String) -> String { hasSuffix("/") ? self + name : self + "/" + name }
 }

@@ -32,10 +32,9 @@ extension Tree {
   /// Whether the tree is a Compose file, judging by its content or its file name. The name is checked too, because
   /// a file that users take for a Compose file must never get the broader privileges of a scenario.
   package var isCompose: Bool {
-    hasComposeName || (whole.inner("services") ?? whole.inner("include")) != nil && whole.inner("faultline") == nil
+    location.file.hasComposeName
+      || (whole.inner("services") ?? whole.inner("include")) != nil && whole.inner("faultline") == nil
   }
-
-  var hasComposeName: Bool { location.file.hasComposeName }
 }
 
 extension String {

@@ -15,7 +15,7 @@ package enum Grammar {
     kind.keys(FaultContext(hosts: Hosts(nodes: []))).dropFirst().map { ($0.name, kind.key) }
   }
 
-  static let sweep = ["seeds", "vary"]
+  static let sweep = ["seeds", "vary", "point"]
 
   /// Top-level keys reserved for future versions. Using them is an error.
   static let reservedTopLevelKeys = ["mapek"]

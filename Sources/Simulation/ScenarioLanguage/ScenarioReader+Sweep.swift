@@ -1,6 +1,5 @@
 import FaultlineLanguage
 import FaultlineScenarios
-import FaultlineSystem
 
 extension ScenarioReader {
   /// Parses the `sweep` section and the scenario of every grid point, so that errors are found before anything
@@ -23,6 +22,16 @@ extension ScenarioReader {
       variations: variations.map { variation in
         SweepPlan.Variation(key: variation.key, alternatives: variation.alternatives.map { CanonicalYAML.flow($0) })
       })
+  }
+
+  /// Returns the scenario file of the grid point that `sweep.point` selects, or nil if that key is not set.
+  static func selectedPoint(of tree: Tree) throws(ScenarioError) -> Tree? {
+    guard let sweep = tree.whole.inner("sweep"), let field = sweep.inner("point") else { return nil }
+    let variations = try sweep.inner("vary").map { field throws(ScenarioError) in try self.variations(field) }
+    let points = try points(variations ?? [], of: tree)
+    var point = try points[Int(field.integer(in: 0...UInt64(points.count - 1)))].tree
+    try point.set("sweep", at: sweep.keyLocation, to: sweep.value.without("vary", "point"))
+    return point
   }
 
   static func seedRange(_ field: Field) throws(ScenarioError) -> ClosedRange<UInt64> {
@@ -48,29 +57,12 @@ extension ScenarioReader {
     }
     var variations: [Variation] = []
     var points = 1
-    var earlierPaths: [[Substring]] = []
     for entry in entries {
       let paths = entry.key.split(separator: "+").map { $0.split(separator: ".") }
       guard Set(paths.compactMap(\.first)).isDisjoint(with: ["faultline", "name", "seed", "sweep"]) else {
         throw ScenarioError(
           at: entry.location, "\(field.name): \(quoted(entry.key)) cannot be varied in a sweep")
       }
-      // Printed commands use `--set KEY=VALUE`, which must not have more effect than what is validated here.
-      let changesMeaning = entry.key.utf8.contains(UInt8(ascii: "=")) || entry.key == Privileges.grantKey
-      if changesMeaning, !TrustBoundary.current.trusts(entry.location) {
-        throw ScenarioError(
-          at: entry.location,
-          "\(field.name): found \(quoted(entry.key)); expected a key that grants no privileges and has no '='")
-      }
-      // Nor may their effect depend on their order, which differs for a Compose file.
-      let overlaps = paths.contains { path in
-        earlierPaths.contains { path.starts(with: $0) || $0.starts(with: path) }
-      }
-      if overlaps, !TrustBoundary.current.trusts(entry.location) {
-        throw ScenarioError(
-          at: entry.location, "\(field.name): found \(quoted(entry.key)); expected a key that overlaps no other")
-      }
-      earlierPaths += paths
       let alternatives = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
       let trees = try alternatives.oneOrMore("at least one alternative").map { field throws(ScenarioError) in
         try Tree.Entry(key: entry.key, location: entry.location, value: field.value).renamingKeys().value
@@ -92,34 +84,31 @@ extension ScenarioReader {
     return variations
   }
 
-  /// Reparses an untrusted `sweep.vary` value so that its paths are resolved against the working directory. This is
-  /// needed because a sweep prints the value as a `--set` option. Paths in such options are resolved that way and
-  /// are trusted, so they must be validated in the same form.
-  private static func asSetting(_ alternative: Tree) throws(ScenarioError) -> Tree {
-    guard !TrustBoundary.current.trusts(alternative.location) else { return alternative }
-    return try YAMLTree.read(text: CanonicalYAML.flow(alternative), file: "<sweep.vary>") ?? alternative
-  }
-
-  private static func readPoints(
-    _ variations: [Variation], of tree: Tree, _ onPoint: (Scenario) -> Void
-  ) throws(ScenarioError) {
-    guard !variations.isEmpty, case .map(let entries) = tree.content else { return }
-    var base = tree
-    base.content = .map(entries.filter { $0.key != "sweep" })
-    var points: [(tree: Tree, settings: [String])] = [(base, [])]
+  /// Returns the scenario file of each grid point, in the order of `SweepPlan.points`.
+  private static func points(
+    _ variations: [Variation], of tree: Tree
+  ) throws(ScenarioError) -> [(tree: Tree, settings: [String])] {
+    var points: [(tree: Tree, settings: [String])] = [(tree.without("sweep"), [])]
     for variation in variations {
       var next: [(Tree, [String])] = []
       for point in points {
         for alternative in variation.alternatives {
           var tree = point.tree
-          try tree.set(variation.key, at: variation.location, to: asSetting(alternative))
+          try tree.set(variation.key, at: variation.location, to: alternative)
           next.append((tree, point.settings + ["\(variation.key)=\(CanonicalYAML.flow(alternative))"]))
         }
       }
       points = next
     }
+    return points
+  }
+
+  private static func readPoints(
+    _ variations: [Variation], of tree: Tree, _ onPoint: (Scenario) -> Void
+  ) throws(ScenarioError) {
+    guard !variations.isEmpty else { return }
     var known = FaultCache()
-    for point in points {
+    for point in try points(variations, of: tree) {
       do throws(ScenarioError) {
         onPoint(try scenario(point.tree, &known))
       } catch {

@@ -18,7 +18,7 @@ package enum ScenarioReader {
   ) throws(ScenarioError) -> Scenario {
     try TrustBoundary.enclose { () throws(ScenarioError) in
       TrustBoundary.current.trust(source: Tree.settingSource)
-      return try read(checked: SourceText.read(path: path), file: path, settings, onPoint)
+      return try read(checked: SourceText.read(scenarioAt: path), file: path, settings, onPoint)
     }
   }
 
@@ -87,6 +87,7 @@ package enum ScenarioReader {
     _ guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
     try rejectOtherVersion(tree)
+    let tree = try selectedPoint(of: tree) ?? tree
     let fields = try FieldReader(tree, name: "", keys: Scenario.keys.names, later: Grammar.reservedTopLevelKeys)
     if let field = fields.optional("extends") ?? fields.optional("compose") ?? fields.optional("privileges") {
       throw field.keyError("this key can only be set in the scenario file")

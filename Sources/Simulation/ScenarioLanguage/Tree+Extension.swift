@@ -14,7 +14,7 @@ extension Tree {
       throw field.error("more than \(Self.maxExtendsDepth) scenarios extend each other; expected no cycle")
     }
     let text: String
-    do { text = try SourceText.read(path: path) } catch { throw field.error("\(error)") }
+    do { text = try SourceText.read(scenarioAt: path) } catch { throw field.error("\(error)") }
     var base = try YAMLTree.read(text: text, file: path)?.renamingKeys()
     // A Compose file is untrusted however it is referenced, so its keys are never inherited.
     if base?.isCompose == true {

@@ -15,6 +15,23 @@ extension Scenario {
   package var privileges: Privileges? { (cluster.program.settings as? any SandboxedSettings)?.privileges }
 }
 
+extension SourceText {
+  /// Reads a scenario or a Compose file. The latter must not be a symlink out of its directory, because error messages
+  /// would quote the target, which can be any file of the host.
+  package static func read(scenarioAt path: String) throws(ScenarioError) -> String {
+    let location = FileLocation(file: path)
+    if path.hasComposeName, CommandResolver.exists(path) {
+      guard let project = resolvedPath(".", in: location.directory), resolvedPath(path)?.isWithin(project) == true
+      else {
+        throw ScenarioError(
+          at: location,
+          "found a symlink that leaves the project; expected a Compose file, so pass the path of its target")
+      }
+    }
+    return try read(path: path)
+  }
+}
+
 extension Tree {
   /// Determines the privileges of a newly parsed file. Must be called before the file's contents are used.
   ///
@@ -28,12 +45,6 @@ extension Tree {
     if isCompose {
       boundary.restrict()
       _ = try whole.element(Tree(".", at: location)).hostPath(isGrant: isNamedByUser)
-      // Error messages would quote the symlink's target, which can be any file of the host.
-      if hasComposeName, boundary.privileges?.allows(absolutePath(location.file, in: "")) != true {
-        throw ScenarioError(
-          at: FileLocation(file: location.file),
-          "found a symlink that leaves the project; expected a Compose file, so pass the path of its target")
-      }
     } else if let field = whole.inner("privileges") {
       boundary.restrict()
       let paths = try FieldReader(field.value, name: "privileges", keys: ["read"]).required("read")

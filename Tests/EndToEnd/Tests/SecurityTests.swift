@@ -32,9 +32,7 @@ struct SecurityTests {
       ("network: {latency_matrix: {file: up/passwd}}", "/etc/passwd is outside"),
       ("variables: {dotenv: /etc/passwd}", "/etc/passwd is outside"),
       ("sweep: {vary: {cluster.server.directory: [/etc]}}", "/etc is outside"),
-      ("sweep: {vary: {cluster.server.allow_volumes: [/], cluster.server: [{}]}}", "grants no privileges"),
-      ("sweep: {vary: {'cluster.server.mounts+cluster.server.files.a=[/home, x] #': [[[], x]]}}", "has no '='"),
-      ("sweep: {vary: {workload+duration: [[{rate: x}, 3s]], workload.rate: [2/s]}}", "overlaps no other"),
+      ("sweep: {vary: {cluster.server.allow_volumes: [/]}, point: 0}", "/ is outside"),
       ("privileges: {read: /}", "only be set in the scenario file"),
       ("extends: /etc/passwd", "only be set in the scenario file"),
     ])
@@ -49,21 +47,36 @@ struct SecurityTests {
   }
 
   @Test(
-    "A directory with the name of a Compose file is not run as a directory of scenarios",
-    arguments: ["compose.yaml", "docker-compose", "stack.yml", "stack.json"])
-  func directoryAsFile(name: String) throws {
+    "A directory with the name of a Compose file is taken neither for scenarios nor for a stored run",
+    arguments: ["compose.yaml", "compose.yaml/", "compose.json", "docker-compose"], ["validate", "shrink"])
+  func directoryAsFile(name: String, command: String) throws {
     let scenario = try String(contentsOfFile: Tool.leaderCrash, encoding: .utf8)
     let project = try ComposeProject("", files: ["p/\(name)/trusted.yaml": scenario])
-    let result = try project.faultline(["validate", "p/\(name)"])
-    #expect(result.status == 65 && result.errors.contains("directory"), "\(result.text)")
-    #expect(try project.faultline(["validate", "p/\(name)/"]).status == 0)
+    let result = try project.faultline([command, "p/\(name)"])
+    #expect(result.status == 65 && result.errors.contains("this is a directory"), "\(result.text)")
+  }
+
+  @Test("The command that replays a point of a sweep leaves the project's values untrusted")
+  func replayOfPoint() throws {
+    let project = try project(
+      script: #"test -e /in/key && echo '{"assert": "unreachable", "name": "m"}'"#,
+      keys: "sweep: {vary: {cluster.nodes.0.server.volumes: [[], ['./link:/in:ro']]}}", files: ["own/key": ""])
+    try project.shell("ln -s own link")
+    let sweep = try project.faultline(["sweep", "compose.yaml", "--no-report"])
+    #expect(sweep.output.contains(" run compose.yaml --set sweep.point=1 --seed 1"), "\(sweep.text)")
+    let replay = ["run", "compose.yaml", "--artifacts", "none", "--set"]
+    #expect(try project.faultline(replay + ["sweep.point=0"]).status == 0)
+    #expect(try project.faultline(replay + ["sweep.point=1"]).status == 1)
+    #expect(try project.faultline(replay + ["sweep.point=2"]).status == 65)
+    try project.shell("ln -sfn /etc link")
+    #expect(try project.faultline(replay + ["sweep.point=1"]).errors.contains("is outside"))
   }
 
   @Test("Neither init nor a sweep gives a project access to its parent directory")
   func parentDirectory() throws {
     let project = try project(files: [
       "in/compose.yaml": "services: {a: {image: x, volumes: ['..:/up']}}",
-      "in/sweep.yaml": "services: {a: {image: x}}\nx-faultline: {sweep: {vary: {cluster.server.directory: [.]}}}",
+      "in/sweep.yaml": "services: {a: {image: x}}\nx-faultline: {sweep: {vary: {cluster.server.directory: [..]}}}",
     ])
     _ = try project.faultline(["init", "t.yaml", "--compose", "in/compose.yaml"])
     #expect(try project.faultline(["validate", "t.yaml"]).errors.contains("the host path .. is outside"))
@@ -154,7 +167,7 @@ struct SecurityTests {
   func readThroughSymlink(name: String) throws {
     try Tool.within { outside in
       let project = try project()
-      try project.shell("echo password CANARY >\(outside)/secret; ln -sf \(outside)/secret \(name)")
+      try project.shell("echo 'password: !CANARY x' >\(outside)/secret; ln -sf \(outside)/secret \(name)")
       let result = try project.faultline(hunt)
       #expect(result.status == 65 && !result.text.contains("CANARY"), "\(result.text)")
     }

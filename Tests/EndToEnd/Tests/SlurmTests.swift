@@ -97,6 +97,17 @@ struct SlurmTests {
     #expect(try sweep("exit 1") == 1)
   }
 
+  @Test("--fresh ignores the results in the directory of a shard", .slow)
+  func fresh() throws {
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let out = "\(directory)/out"
+      try Tool.run("sweep", "\(directory)/quick.yaml", "--out", "\(out)/parts/1", "--quiet")
+      try Tool.query("UPDATE runs SET verdict = 'violation'", in: "\(out)/parts/1")
+      let result = try FakeSlurm(in: directory).sweep("--out", out, "--shards", "1", "--fresh")
+      #expect(result.status == 0, "\(result.text)")
+    }
+  }
+
   @Test("A hunt with Slurm has the same runs as a local hunt, even if a shard is lost once", .slow)
   func hunt() throws {
     try SweepFixture.within { (directory: String) throws -> Void in

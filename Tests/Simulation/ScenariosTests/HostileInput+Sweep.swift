@@ -9,7 +9,8 @@ extension HostileInput {
 
   /// Invalid sweeps.
   static let sweeps: [HostileInput] = [
-    .init("a sweep that is a number", sweep("5"), "6:8: sweep: found '5'; expected a map with seeds or vary"),
+    .init(
+      "a sweep that is a number", sweep("5"), "6:8: sweep: found '5'; expected a map with seeds, vary or point"),
     .init("a mistyped key", sweep("{seed: 1..5}"), "6:9: unknown key 'seed' in sweep; did you mean 'seeds'?"),
     .init("one seed", sweep("{seeds: 5}"), "6:16: sweep.seeds: found '5'; expected \(seeds)"),
     .init("seeds that fall", sweep("{seeds: 5..1}"), "6:16: sweep.seeds: found '5..1'; expected \(seeds)"),
