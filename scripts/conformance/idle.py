@@ -32,6 +32,7 @@ KNOWN = {
     r"QuorumCnxManager - (Interrupted while waiting|Connection broken|Send worker leaving|Interrupting SendWorker)": (
         "two servers connect to each other, and close one connection"
     ),
+    "Learner - Unexpected exception, tries=0,": "a follower connects before its leader listens, as in some native runs",
 }
 
 # A script that builds a node's root file system and starts the node. Its arguments are an empty directory next to
