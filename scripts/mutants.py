@@ -9,6 +9,7 @@ import argparse
 import collections
 import concurrent.futures
 import difflib
+import functools
 import itertools
 import json
 import os
@@ -25,21 +26,31 @@ REGRESSIONS = ROOT / "scenarios/regressions"
 # A copy of the package with all mutants in it.
 TREE = ROOT / ".build/mutants"
 PROGRAM = TREE / ".build/debug/faultline"
+TESTS = [
+    TREE / ".build/debug/faultlinePackageTests.xctest",
+    TREE / ".build/end-to-end/debug/EndToEndPackageTests.xctest",
+]
 REGRESSION_SEEDS = 2
 TEST_TIMEOUT_SECONDS = 900
 # The verdicts of runs in which no check has failed. A crash would show nothing about the checks.
 UNDETECTED = ("pass", "inconclusive", "crashed", "hung", "out_of_memory")
 
-# Matches the signature and body of a function, initializer or computed property of a top-level type, in
-# swift-format's layout.
+# Matches the signature and body of a function, initializer or computed property of a type, in swift-format's layout.
 MEMBER = re.compile(
-    r"^(  (?:[@\w()]+ )*(?:func |init\b|var \w+: (?=[^\n=]*\{))[^{]*\{)((?: [^\n]*)|(?:\n.*?\n  ))\}$", re.M | re.S
+    r"^(?P<head>(?P<indent> +)(?:[@\w()]+ )*(?:func |init\b|var \w+: (?=[^\n=]*\{))[^{]*\{)"
+    r"(?P<body>(?: [^\n]*)?|\n.*?\n(?P=indent))\}$",
+    re.M | re.S,
 )
 # Matches the declaration and value of a constant of a top-level type, if it fits on one line.
-CONSTANT = re.compile(r"^(  (?:\w+ )?static let [^=\n]+ = )([^\n]*[\w)])$", re.M)
+CONSTANT = re.compile(r"^(?P<head>  (?:\w+ )?static let [^=\n]+ = )(?P<body>[^\n]*[\w)])$", re.M)
+C_FUNCTION = re.compile(r"^(?P<head>\w[^;{]*\) \{)(?P<body>\n.*?\n)\}$", re.M | re.S)
 SELECTOR = """import Glibc
 
 public let selectedMutant = getenv("MUTANT").flatMap { Int(String(cString: $0), radix: 36) } ?? 0
+"""
+C_SELECTOR = """#define _GNU_SOURCE
+#include <stdlib.h>
+#define selectedMutant strtol(getenv("MUTANT") ?: "", NULL, 36)
 """
 
 
@@ -72,9 +83,8 @@ def read_mutants(pattern):
 
 RAFT = read_mutants("*.patch")
 HEALING = read_mutants("healing/*.patch")
-# Some of these change C files, so each is applied by itself.
 TESTED = read_mutants("tested/*.patch")
-SELECTABLE = [mutant for mutant in read_mutants("**/*.patch") if mutant not in TESTED]
+ALL = read_mutants("**/*.patch")
 
 
 def with_return(signature, body):
@@ -83,7 +93,7 @@ def with_return(signature, body):
 
 
 def select_body(signature, body, others):
-    branches = "".join(f"if {test} {{{with_return(signature, other)}}} else " for test, other in others.items())
+    branches = "".join(f"if ({test}) {{{with_return(signature, other)}}} else " for test, other in others.items())
     return f"{signature} {branches}{{{with_return(signature, body)}}} }}"
 
 
@@ -93,49 +103,54 @@ def select_value(declaration, value, others):
 
 def merge(pattern, select, text, variants):
     """Replaces each match of `pattern` in `text` that some variants change by a selection among its versions."""
-    versions = {name: pattern.findall(variant) for name, variant in variants.items()}
+    versions = {name: list(pattern.finditer(variant)) for name, variant in variants.items()}
     for name, matches in versions.items():
-        if [head for head, _ in matches] != [head for head, _ in pattern.findall(text)]:
+        if [match["head"] for match in matches] != [match["head"] for match in pattern.finditer(text)]:
             sys.exit(
                 f"error: mutant {name}: found a changed declaration; expected changes of bodies and values only"
             )
 
     def replace(match):
-        head, original = match.groups()
-        others = {f"selectedMutant == {int(name, 36)}": matches.pop(0)[1] for name, matches in versions.items()}
+        head, original = match["head"], match["body"]
+        others = {
+            f"selectedMutant == {int(name, 36)}": matches.pop(0)["body"] for name, matches in versions.items()
+        }
         others = {test: other for test, other in others.items() if other != original}
         return select(head, original, others) if others else match[0]
 
     return pattern.sub(replace, text)
 
 
-def combine(text, variants):
-    """Merges the variants of a Swift file, which are keyed by their mutants' IDs.
+def combine(path, text, variants):
+    """Merges the variants of a Swift or C file, which are keyed by their mutants' IDs.
 
-    Lines that a variant adds outside of members are included unconditionally.
+    Lines that a variant adds outside of functions are included unconditionally.
     """
-    result = merge(MEMBER, select_body, merge(CONSTANT, select_value, text, variants), variants)
+    function, prelude = (
+        (C_FUNCTION, C_SELECTOR) if path.endswith(".c") else (MEMBER, "import FaultlinePrimitives\n")
+    )
+    result = merge(function, select_body, merge(CONSTANT, select_value, text, variants), variants)
     for name, variant in variants.items():
-        old, new = (CONSTANT.sub("", MEMBER.sub("", each)).split("\n") for each in (text, variant))
+        old, new = (CONSTANT.sub("", function.sub("", each)).split("\n") for each in (text, variant))
         for change, start, _, first, last in difflib.SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
             if change == "equal":
                 continue
             anchor = old[start - 1] + "\n"
             if change != "insert" or result.count(anchor) != 1:
                 sys.exit(
-                    f"error: mutant {name}: found a change outside of a member; expected lines after a unique line"
+                    f"error: mutant {name}: found a change outside of a function; expected lines after a unique line"
                 )
             result = result.replace(anchor, anchor + "\n".join(new[first:last]) + "\n")
-    return "import FaultlinePrimitives\n" + result
+    return prelude + result
 
 
 def combined_files():
     """Returns the contents of the files in which the tree with all mutants differs from the package."""
     variants = collections.defaultdict(dict)
-    for mutant in SELECTABLE:
+    for mutant in ALL:
         for path, text in mutant.patched_files().items():
             variants[path][mutant.id] = text
-    files = {path: combine((ROOT / path).read_text(), texts) for path, texts in variants.items()}
+    files = {path: combine(path, (ROOT / path).read_text(), texts) for path, texts in variants.items()}
     return files | {"Sources/Base/Primitives/SelectedMutant.swift": SELECTOR}
 
 
@@ -151,15 +166,12 @@ def write_tree(files):
             (TREE / path).write_text(text)
 
 
-def launch(*arguments, prefix=(), **options):
-    """Runs the launcher of TREE, in which warnings are not errors."""
-    environment = {name: value for name, value in os.environ.items() if name not in ("FAULTLINE_CI", "MUTANT")}
-    return subprocess.run([*prefix, TREE / "faultline", *arguments], env=environment, **options)
-
-
-def build():
+def build(*arguments):
+    """Runs the launcher of TREE, in which warnings are not errors. By default, it builds PROGRAM."""
     write_tree(combined_files())
-    if launch("--version", stdout=subprocess.DEVNULL).returncode != 0:
+    environment = {name: value for name, value in os.environ.items() if name not in ("FAULTLINE_CI", "MUTANT")}
+    command = [TREE / "faultline", *(arguments or ["--version"])]
+    if subprocess.run(command, env=environment, stdout=subprocess.DEVNULL).returncode != 0:
         sys.exit(f"error: the mutants in {TREE} do not compile")
 
 
@@ -214,26 +226,34 @@ def check_scenario(mutant, scenario, seeds, options):
     return True, f"{mutant.id}: {found[-1]} with seed {seed} of {scenario.name}"
 
 
-def check_tests(mutants):
-    """Yields whether the tests that each mutant names as its oracle pass without it, and fail with it."""
+def test_outcome(name, pattern):
+    """Runs the tests that match `pattern` on a mutant, or on the unmodified program if `name` is empty."""
+    options = ["--testing-library", "swift-testing", "--no-parallel", f"--filter={pattern}"]
+    environment = os.environ | {"MUTANT": name, "FAULTLINE_TESTS": "all", "FAULTLINE_EXECUTABLE": PROGRAM}
+    output = b""
+    for executable in TESTS:
+        command = ["timeout", str(TEST_TIMEOUT_SECONDS), executable, *options]
+        done = subprocess.run(command, cwd=TREE, env=environment, capture_output=True)
+        output += done.stdout + done.stderr
+        if b"recorded an issue" in output:
+            return "fail"
+        # Swift Testing exits with EX_UNAVAILABLE if no test matches.
+        if done.returncode not in (0, os.EX_UNAVAILABLE):
+            return f"exit with {done.returncode}"
+    return "pass" if re.search(rb"Test run with [1-9]", output) else "are missing"
 
-    def test(oracle, files):
-        write_tree(files)
-        if launch("test", "--all", "--build-only", capture_output=True).returncode != 0:
-            sys.exit(f"error: the tests do not compile; see {TREE}/faultline test --all --build-only")
-        timeout = ["timeout", str(TEST_TIMEOUT_SECONDS)]
-        return launch("test", "--all", "--filter", oracle, prefix=timeout, capture_output=True, text=True)
 
-    combined = combined_files()
-    for oracle in sorted({mutant.header["oracle"] for mutant in mutants}):
-        if (done := test(oracle, combined)).returncode != 0:
-            sys.exit(f"error: {oracle} does not pass without a mutant:\n{done.stdout}{done.stderr}")
-    for mutant in mutants:
-        oracle = mutant.header["oracle"]
-        code = test(oracle, combined | mutant.patched_files()).returncode
-        # `timeout` exits with 124.
-        verb = {1: "fail", 124: "hang"}.get(code)
-        yield bool(verb), f"{mutant.id}: {oracle} {verb or f'exit with {code}; expected them to fail'}"
+def check_tests(mutant):
+    """Returns whether the tests that a mutant names as its oracle fail with it, and pass without it."""
+    oracle = mutant.header["oracle"]
+    mutated, unmodified = test_outcome(mutant.id, oracle), unmodified_test_outcome(oracle)
+    holds = mutated == "fail" and unmodified == "pass"
+    return holds, f"{mutant.id}: {oracle} {mutated} with the mutant, and {unmodified} without it"
+
+
+@functools.cache
+def unmodified_test_outcome(pattern):
+    return test_outcome("", pattern)
 
 
 def report(results):
@@ -283,7 +303,7 @@ def main():
             build()
             print(PROGRAM)
         case "regressions":
-            mutants = chosen([mutant for mutant in SELECTABLE if regressions(mutant)])
+            mutants = chosen([mutant for mutant in ALL if regressions(mutant)])
             build()
             results = pool.map(lambda mutant: list(check_regressions(mutant)), mutants)
             report(itertools.chain.from_iterable(results))
@@ -292,7 +312,9 @@ def main():
             build()
             report(pool.map(search, mutants))
         case "tests":
-            report(check_tests(chosen(TESTED)))
+            mutants = chosen(TESTED)
+            build("test", "--all", "--build-only")
+            report(pool.map(check_tests, mutants))
 
 
 if __name__ == "__main__":
