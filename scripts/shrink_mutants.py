@@ -48,11 +48,11 @@ def keep(mutant, hunt, seed):
         small = f"{directory}/small.yaml"
         seconds = shrink(mutant, hunt, seed, small)
         if seconds is None:
-            return f"{mutant} {hunt} {seed}: does not fail"
+            sys.exit(f"{mutant} {hunt} {seed}: does not fail")
         text = open(small).read()
         where = f"{mutant} {hunt} {seed}, {seconds:.0f} s"
         if "It fails with any seed." not in text:
-            return f"{where}: its random choices could not be pinned"
+            sys.exit(f"{where}: its random choices could not be pinned")
         comments = [line for line in text.splitlines() if line.startswith("#") and "./faultline" not in line]
         body = "\n".join(line for line in text.splitlines() if not line.startswith("#"))
         # Without requests a run proves nothing, so one client sends a request at the end.
@@ -72,7 +72,7 @@ def keep(mutant, hunt, seed):
             verdicts.append(f"+{extra_ms} ms {'/'.join(sorted(failures))}, core {'/'.join(sorted(baseline))}")
             if len(failures) == 1 and baseline == {"pass"} and not failures & {"pass", "inconclusive"}:
                 return write(mutant, failures.pop(), comments, longer, where)
-        return f"{where}: no regression: {'; '.join(verdicts)}"
+        sys.exit(f"{where}: no regression: {'; '.join(verdicts)}")
 
 
 def write(mutant, check, comments, body, where):
