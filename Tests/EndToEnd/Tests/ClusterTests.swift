@@ -170,7 +170,7 @@ struct ActionTests {
         {at: 3s, files: {nodes: n2, write: {conf: exit}}}, {at: 5s, signal: {nodes: n2, name: HUP}}
       """)
     #expect(try workspace.run().status == 1)
-    let result = try workspace.faultline("shrink", "run.yaml", "--out", "small.yaml")
+    let result = try workspace.faultline("shrink", "run.yaml", "--for", "1h", "--out", "small.yaml")
     let small = try workspace.file("small.yaml")
     #expect(
       small.contains("name: HUP") && small.contains("conf") && !small.contains("pause"), "\(result.text)\(small)")

@@ -276,7 +276,7 @@ struct ServerTests {
       try yaml.replacing("fsync always", with: "fsync no").write(
         toFile: "\(directory)/wrong.yaml", atomically: true, encoding: .utf8)
       #expect(try Tool.run("run", "right.yaml", "--artifacts", "none", in: directory).status == 0)
-      try Tool.run("shrink", "wrong.yaml", "--out", "small.yaml", in: directory)
+      try Tool.run("shrink", "wrong.yaml", "--for", "1h", "--out", "small.yaml", in: directory)
       let small = try Tool.run("run", "small.yaml", in: directory).output
       // One write remains; the other operations belong to the verification.
       #expect(small.contains("linearizability violated") && small.contains(" 8 invoked"), "\(small)")
