@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -55,7 +56,8 @@ int main(int count, char **arguments) {
     unread -= unread > 0;
     invoke(kind, key, value, seen[key]);
     dprintf(connection, "%c %d %d %d\n", kind, key, value, seen[key]);
-    if (read(connection, line, sizeof line - 1) <= 0) {
+    // A connection can break in the middle of a response.
+    if (read(connection, line, sizeof line - 1) <= 0 || !strchr(line, '\n')) {
       puts("{\"type\":\"info\"}");
       close(connection);
       connection = -1;
