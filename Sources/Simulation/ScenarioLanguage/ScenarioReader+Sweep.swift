@@ -26,7 +26,10 @@ extension ScenarioReader {
 
   /// Returns the scenario file of the grid point that `sweep.point` selects, or nil if that key is not set.
   static func selectedPoint(of tree: Tree) throws(ScenarioError) -> Tree? {
-    guard let sweep = tree.whole.inner("sweep"), let field = sweep.inner("point") else { return nil }
+    let section = tree.whole.inner("sweep").map {
+      Field(name: "sweep", keyLocation: $0.keyLocation, value: $0.value)
+    }
+    guard let sweep = section, let field = sweep.inner("point") else { return nil }
     let variations = try sweep.inner("vary").map { field throws(ScenarioError) in try self.variations(field) }
     let points = try points(variations ?? [], of: tree)
     var point = try points[Int(field.integer(in: 0...UInt64(points.count - 1)))].tree

@@ -12,6 +12,9 @@ extension HostileInput {
     .init(
       "a sweep that is a number", sweep("5"), "6:8: sweep: found '5'; expected a map with seeds, vary or point"),
     .init("a mistyped key", sweep("{seed: 1..5}"), "6:9: unknown key 'seed' in sweep; did you mean 'seeds'?"),
+    .init(
+      "a point beyond the grid", sweep("{point: 2, vary: {duration: [5s, 6s]}}"),
+      "6:16: sweep.point: found '2'; expected a whole number from 0 to 1"),
     .init("one seed", sweep("{seeds: 5}"), "6:16: sweep.seeds: found '5'; expected \(seeds)"),
     .init("seeds that fall", sweep("{seeds: 5..1}"), "6:16: sweep.seeds: found '5..1'; expected \(seeds)"),
     .init("three dots", sweep("{seeds: 1...5}"), "6:16: sweep.seeds: found '1...5'; expected \(seeds)"),
