@@ -61,6 +61,9 @@ COMMANDS = {
 }
 # Reports rerun each failure several times, so only the pairwise sample writes them.
 REPORTING_COMMANDS = ("hunt", "crashes")
+# A hunt says so if its first runs have no evidence about some kind of fault. It then continues, as a user would.
+MAX_CONTINUATIONS = 10
+INCONCLUSIVE = 2
 BAD_INPUT = 65
 TIME_LIMIT_SECONDS = 1800
 
@@ -157,6 +160,9 @@ class Matrix:
             options = options + ["--no-report"]
         with tempfile.TemporaryDirectory() as out:
             done = self.faultline(cell.command, cell, *options, "--out", out)
+            for _ in range(MAX_CONTINUATIONS):
+                if cell.command == "hunt" and done.returncode == INCONCLUSIVE:
+                    done = self.faultline(cell.command, cell, *options, "--out", out)
         return done, time.monotonic() - start
 
 

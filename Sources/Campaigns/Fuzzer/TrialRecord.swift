@@ -63,17 +63,25 @@ package struct TrialRecord: Codable, Sendable {
     }
   }
 
-  package var hadFault: Bool { faults.contains { $0.effective > 0 } }
+  package var hadFault: Bool { !effectiveKinds.isEmpty }
+
+  /// The kinds of the faults that had an effect.
+  private var effectiveKinds: [String] { faults.filter { $0.effective > 0 }.map(\.kind) }
 
   /// Whether all checks of the run were made, although some may have failed.
   package var isChecked: Bool { verdict == .pass || verdict == .violation && !endedEarly }
 
   /// Returns why these runs of a hunt are no evidence of a pass, or nil if they are.
   package static func inconclusiveReason(about records: [TrialRecord]) -> String? {
-    guard records.count(where: { $0.verdict == .inconclusive }) * 2 < records.count else {
-      return "Too few runs were conclusive."
+    let conclusive = records.filter { $0.verdict != .inconclusive }
+    guard conclusive.count * 2 > records.count else { return "Too few runs were conclusive." }
+    // A run that passes without a restart, for example, says nothing about restarts.
+    let tested = Set(conclusive.flatMap(\.effectiveKinds))
+    let untested = Set(records.flatMap(\.effectiveKinds)).subtracting(tested).sorted()
+    guard untested.isEmpty else {
+      return "No run with \(untested.map { "`\($0)`" }.listed) faults was conclusive."
     }
-    return records.contains(where: \.hadFault) ? nil : "No fault had an effect in any run."
+    return tested.isEmpty ? "No fault had an effect in any run." : nil
   }
 
   package func shows(_ id: String) -> Bool { symptoms.contains { $0.matches(id) } }

@@ -6,6 +6,7 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineShrinker
 import FaultlineTestTraits
+import FaultlineText
 import FaultlineWorkloads
 import Foundation
 import Testing
@@ -20,6 +21,20 @@ struct HuntTests {
     "hunt-mesh": ["safety", "recovers:", "converges:"],
     "hunt-identity": ["safety", "converges:"],
   ]
+
+  @Test("Runs that pass under one kind of fault do not make up for inconclusive runs under another")
+  func untestedKind() {
+    func run(_ verdict: Verdict, _ kind: String) -> TrialRecord {
+      var fault = TrialRecord.FaultCount(kind: kind, target: "one node")
+      fault.effective = 1
+      var record = TrialRecord(verdict: verdict, symptom: Symptom("service"))
+      record.faults = [fault]
+      return record
+    }
+    let runs = [run(.pass, "pause"), run(.pass, "pause"), run(.inconclusive, "power")]
+    #expect(TrialRecord.inconclusiveReason(about: runs) == "No run with `power` faults was conclusive.")
+    #expect(TrialRecord.inconclusiveReason(about: runs + [run(.pass, "power")]) == nil)
+  }
 
   @Test(
     "Every hunt enables all checks that its program supports",
