@@ -59,7 +59,39 @@ package struct Lock: Workload {
       return .inconclusive(
         "the lock was not contended: no client acquired it after requesting it while another client held it")
     }
+    if let refusal = Self.lastingRefusal(in: history, grants) {
+      return .inconclusive(
+        "the lock may be stuck: \(refusal.client) was refused after the holder had released it, "
+          + "and it never changed hands again")
+    }
     return .passed("the lock was granted \(HumanFormat.count(UInt64(grants.count { !$0.wasHolding }), "time"))")
+  }
+
+  /// Whether the server reported that another client holds the lock. Such a response proves that the server is up,
+  /// but not that the lock can be acquired.
+  package static func isTaken(_ operation: Operation, _ outcome: Outcome) -> Bool {
+    operation.function == .acquire && outcome.kind == .fail && outcome.error?.hasPrefix("conflict") == true
+  }
+
+  /// Returns an `acquire` that found the lock taken although its last holder had released it.
+  ///
+  /// This is no violation, because a client whose request timed out may have held the lock. But the holder's later
+  /// grants are no evidence that the lock works, because a server that ignores releases would give them too.
+  private static func lastingRefusal(in history: History, _ grants: [Call]) -> Call? {
+    let latestFirst = grants.sorted { $0.end > $1.end }
+    let holder = latestFirst.first?.client
+    guard let handOver = latestFirst.prefix(while: { $0.client == holder }).last else { return nil }
+    var releasedAt = Int64.max
+    for (call, outcome) in history.events where call.call >= handOver.end {
+      if call.operation.function == .release {
+        if outcome?.kind == .ok, call.client == holder, call.wasHolding { releasedAt = call.end }
+      } else if call.outcome?.kind != .fail {
+        releasedAt = .max
+      } else if let outcome, isTaken(call.operation, outcome), call.call > releasedAt {
+        return call
+      }
+    }
+    return nil
   }
 
   private static func checkHolders(_ history: History) -> Anomaly? {

@@ -223,6 +223,27 @@ struct WorkloadTests {
     #expect(workload.check(try Self.history(events, workload)).inconclusiveReason != nil)
   }
 
+  @Test("A lock that stays taken after its release is inconclusive, until it changes hands again")
+  func stuckLock() throws {
+    func grant(_ client: Int) -> String {
+      #"\#(client) invoke acquire; \#(client) ok acquire 2, "argument": null; "#
+    }
+    func release(_ client: Int) -> String {
+      #"\#(client) invoke release; \#(client) ok release null, "argument": 2; "#
+    }
+    let refusal = #"1 invoke acquire; 1 fail acquire null, "error": "conflict"; "#
+    let handedOver = Self.locked + release(1) + #"2 ok acquire 2, "argument": null; "#
+    let lock = try Self.workload("lock")
+    func isInconclusive(_ events: String) throws -> Bool {
+      lock.check(try Self.history(handedOver + events, lock)).inconclusiveReason != nil
+    }
+    #expect(try isInconclusive(release(2) + refusal + grant(2)))
+    #expect(try isInconclusive(release(2) + refusal.replacing("1", with: "2")))
+    #expect(try !isInconclusive(release(2) + grant(2) + refusal))
+    #expect(try !isInconclusive(release(2) + "3 invoke acquire; " + refusal))
+    #expect(try !isInconclusive(release(2) + refusal + grant(1)))
+  }
+
   @Test(
     "A set element that is temporarily missing is a violation only if stale reads are forbidden",
     arguments: [true, false])

@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineWorkloads
 
 /// An operation that a client sends in the settle or verify phase, outside the regular workload.
 struct Probe {
@@ -108,7 +109,7 @@ struct ProbeQueue {
     }
     if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.maxNoOps { return noOps += 1 }
     let awaitsLock =
-      entry.subject == .kind(.init(probe.operation)) && ServiceLedger.isLockTaken(probe.operation, outcome)
+      entry.subject == .kind(.init(probe.operation)) && Lock.isTaken(probe.operation, outcome)
     if ledger.isSuccess(outcome, of: probe.operation), !awaitsLock {
       if entry.isFinalRead { ledger.report.finalReads += 1 }
       return finishEntry()
@@ -139,7 +140,7 @@ struct ProbeQueue {
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
     var failure = SettleReport.Failure(.serviceRecovers, detail, cause: outcome.error ?? "", hasWorked: hasWorked)
     failure.lastWorkedAt = ledger[entry.subject].success?.invokedAt
-    if ServiceLedger.isLockTaken(operation, outcome) {
+    if Lock.isTaken(operation, outcome) {
       failure.alternativeCause = "a client may still hold the lock"
     }
     ledger.report.failures.append(failure)

@@ -119,13 +119,7 @@ final class ServiceLedger {
     guard outcome.kind == .fail else { return outcome.kind == .ok }
     // A client that reports its own history represents a compare-and-set mismatch as a failure without an error.
     guard outcome.error != nil else { return operation.function == .cas && workload?.isGenerated == false }
-    return Self.isLockTaken(operation, outcome)
-  }
-
-  /// Whether the server reported that another client holds the lock. Such a response proves that the server is up,
-  /// but not that the lock can be acquired.
-  static func isLockTaken(_ operation: Operation, _ outcome: Outcome) -> Bool {
-    operation.function == .acquire && outcome.kind == .fail && outcome.error?.hasPrefix("conflict") == true
+    return Lock.isTaken(operation, outcome)
   }
 
   /// Whether the operation is a write that had nothing to change. Such a write does not prove that the system
@@ -159,7 +153,7 @@ final class ServiceLedger {
     attempt.outcome = outcome
     attempt.successesBefore = successes
     var affected = [Subject.cluster]
-    if !Self.isLockTaken(operation, outcome) { affected.append(.kind(Kind(operation))) }
+    if !Lock.isTaken(operation, outcome) { affected.append(.kind(Kind(operation))) }
     if let server = attempt.server {
       affected += [.server(server), .kindOnServer(Kind(operation), server)]
       if hasSucceeded { recordSharing(of: Kind(operation), by: server) }

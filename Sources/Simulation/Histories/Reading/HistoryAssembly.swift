@@ -171,7 +171,7 @@ private struct HistoryAssembly {
       }
     let (value, expected) = try outcome == .ok && model != nil ? response(record, to: operation) : (nil, nil)
     if model == nil {
-      var whole = outcome == .mismatch ? .mismatch : Outcome(kind, value: record.value)
+      var whole = outcome == .mismatch ? .mismatch : Outcome(kind, value: record.value, error: record.error)
       whole.server = record.server
       whole.argument = record.argument
       history.calls[position].outcome = whole

@@ -141,6 +141,7 @@ package struct HistoryReader {
     case "result": record.result = try text()
     case "consistency": record.consistency = try text()
     case "server": record.server = try text()
+    case "error": record.error = try scanner.value().text
     default: _ = try scanner.value()
     }
   }

@@ -19,6 +19,7 @@ struct HistoryRecord {
   var expected: Value?
   var argument: Value?
   var server: String?
+  var error: String?
   /// The detailed result of an `ok` outcome: `mismatch` if a compare-and-set did not find the expected value.
   var result: String?
   /// The consistency level of a read: `session` or `stale`. Any other value means linearizable.
@@ -53,6 +54,7 @@ extension HistoryRecord {
       case "consistency": consistency = field.value.text
       case "server": server = field.value.description
       case "index": index = UInt64(clamping: field.value.integer ?? 0)
+      case "error": error = field.value.text
       default: break
       }
     }
