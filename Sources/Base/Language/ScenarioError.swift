@@ -96,5 +96,9 @@ private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
 
 extension FileLocation {
   /// The file's directory with a trailing slash; empty for the working directory.
-  package var directory: String { file.lastIndex(of: "/").map { String(file[...$0]) } ?? "" }
+  package var directory: String {
+    // As a `Character`, the slash could merge with its neighbor, and the result would be the parent directory.
+    let scalars = file.unicodeScalars
+    return scalars.lastIndex(of: "/").map { String(scalars[...$0]) } ?? ""
+  }
 }

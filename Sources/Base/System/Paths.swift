@@ -86,8 +86,8 @@ package func withPortablePaths(_ yaml: String, in directory: String) -> String {
 
 /// Returns `path` relative to `directory`. Both arguments may be relative to the working directory.
 package func relativePath(_ path: String, from directory: String) -> String {
-  let from = absolutePath(directory, in: "").split(separator: "/")
-  let to = absolutePath(path, in: "").split(separator: "/")
+  let from = absolutePath(directory, in: "").pathParts
+  let to = absolutePath(path, in: "").pathParts
   let common = zip(from, to).prefix { $0 == $1 }.count
   let parts = Array(repeating: "..", count: from.count - common) + to.dropFirst(common)
   return parts.isEmpty ? "." : parts.joined(separator: "/")

@@ -22,7 +22,14 @@ package struct Privileges: Hashable, Sendable {
   package func denial(of path: String) -> String {
     let allowed = paths.isEmpty ? "the allowed paths" : paths.joined(separator: ", ")
     return
-      "\(path) is outside of \(allowed); if the project may read it, allow it with --set \(Self.grantKey)=\(path.shellQuoted)"
+      "\(path) is outside of \(allowed); if the project may read it, allow it with \(Self.option(granting: path))"
+  }
+
+  /// Returns the command-line option that grants read access to `path`, and to nothing else.
+  package static func option(granting path: String) -> String {
+    // The value is read as YAML, in which `/home #/fonts` would mean `/home`.
+    let value = CanonicalYAML.isPlain(path) ? path : CanonicalYAML.quoted(path)
+    return "--set \(grantKey)=\(value.shellQuoted)"
   }
 
   /// The scenario key that grants read access to additional host paths.

@@ -2,6 +2,7 @@ import FaultlineConsole
 import FaultlineLanguage
 import FaultlineScenarioLanguage
 import FaultlineSystem
+import FaultlineText
 import Foundation
 
 /// A test command of the user, such as `pytest tests`, which is to run in the simulation as it would in their shell.
@@ -14,13 +15,14 @@ package struct SuiteCommand {
 
   /// Finds the program of a nonempty command.
   ///
-  /// - Throws: `CommandError` if there is no such program.
-  package init(_ arguments: [String]) throws {
+  /// - Parameter settings: the user's `--set` arguments, which may grant access to host directories.
+  /// - Throws: `CommandError` if there is no such program, or if its symlinks would reveal other host files.
+  package init(_ arguments: [String], settings: [String]) throws {
     // The command `faults` exists only in the simulation, so a shell has to find it there.
     self.arguments = arguments[0] == "faults" ? ["sh", "-c", "exec \"$@\"", "sh"] + arguments : arguments
     let name = self.arguments[0]
-    let searched = (environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
-    let candidates = (name.contains("/") ? [name] : searched).map { absolutePath($0, in: "") }
+    let searched = (environment["PATH"] ?? "").split(separator: ":").map { absolutePath(String($0), in: "") }
+    let candidates = name.contains("/") ? [absolutePath(name, in: "")] : searched.map { "\($0)/\(name)" }
     guard let program = candidates.first(where: CommandResolver.isProgram) else {
       throw CommandError(
         .missingTool, "cannot find the test command \(quoted(name)); expected an executable program")
@@ -28,6 +30,32 @@ package struct SuiteCommand {
     self.arguments[0] = program
     let activated = ["VIRTUAL_ENV", "CONDA_PREFIX"].compactMap { environment[$0] }.map { $0 + "/bin" }
     programDirectories = (activated + [Self.parent(of: program)]).filter(\.isDirectory)
+    if !(activated + searched).contains(Self.parent(of: program)) {
+      try checkSymlinks(of: program, granted: Self.grants(in: settings))
+    }
+  }
+
+  /// Rejects a program whose symlinks lead to a directory that the user has not granted. A program that the environment
+  /// does not name may belong to an untrusted project, which must not choose what the tests can read.
+  private func checkSymlinks(of program: String, granted: [String]) throws {
+    let parent = Self.parent(of: program)
+    let named = installation(with: parent)
+    let allowed = Self.visible + granted + [directory, named]
+    let targets = [resolvedPath(named), installation(of: program), installation(of: Self.interpreter(in: parent))]
+    for case let target? in targets where !allowed.contains(where: target.isWithin) {
+      let message =
+        "the test command or the python3 beside it is a symlink into \(target); "
+        + "if the tests may read that directory, allow it with \(Privileges.option(granting: target))"
+      throw CommandError(.badInput, message.sanitizedLine)
+    }
+  }
+
+  /// Returns the paths to which `--set` arguments grant access, with symlinks resolved.
+  private static func grants(in settings: [String]) throws -> [String] {
+    let value = try ScenarioFiles.settings(settings).last { $0.key == Privileges.grantKey }?.value
+    guard let value, let tree = try YAMLTree.read(text: value, file: "--set") else { return [] }
+    let paths = if case .list(let elements) = tree.content { elements } else { [tree] }
+    return paths.compactMap { if case .text(let path, _) = $0.content { resolvedPath(path) } else { nil } }
   }
 
   /// The `--set` arguments that replace a scenario's clients, faults and checks by this suite.
@@ -52,19 +80,32 @@ package struct SuiteCommand {
 
   private static let systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
+  /// The directories that the tests can always read.
+  private static let visible = CommandResolver.software.filter { $0 != "/opt" }
+
   /// The working directory, and the installations of the program and of its interpreter.
   private var mounts: [String] {
-    let programs = ([arguments[0]] + programDirectories.map { $0 + "/python3" }).filter(CommandResolver.exists)
-    let installations = (programDirectories + programs.compactMap { resolvedPath($0) }.map(Self.parent)).map {
-      path in
-      let prefix = Self.parent(of: path)
-      // Version managers such as pyenv have scripts in `shims`.
-      return ["bin", "shims"].contains(path.pathParts.last) && prefix != "/" && prefix != environment["HOME"]
-        ? prefix : path
-    }
-    let visible = CommandResolver.software.filter { $0 != "/opt" }
-    return Set([directory] + installations).filter { !visible.contains(where: $0.isWithin) }.sorted()
+    let programs = [arguments[0]] + programDirectories.map(Self.interpreter)
+    let installations = programDirectories.map(installation(with:)) + programs.compactMap(installation(of:))
+    return Set([directory] + installations).filter { !Self.visible.contains(where: $0.isWithin) }.sorted()
   }
+
+  /// Returns the installation to which a program's symlinks lead, or nil if there is no such program.
+  private func installation(of program: String) -> String? {
+    guard CommandResolver.exists(program), let resolved = resolvedPath(program) else { return nil }
+    return installation(with: Self.parent(of: resolved))
+  }
+
+  /// Returns the directory with all the files that the programs in `programDirectory` need.
+  private func installation(with programDirectory: String) -> String {
+    guard !programDirectory.isWithin(directory) else { return directory }
+    let prefix = Self.parent(of: programDirectory)
+    // Version managers such as pyenv have scripts in `shims`.
+    let hasPrefix = ["bin", "shims"].contains(programDirectory.pathParts.last)
+    return hasPrefix && prefix != "/" && prefix != environment["HOME"] ? prefix : programDirectory
+  }
+
+  private static func interpreter(in directory: String) -> String { directory + "/python3" }
 
   private static func parent(of path: String) -> String {
     URL(fileURLWithPath: path).deletingLastPathComponent().path

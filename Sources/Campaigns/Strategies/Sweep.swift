@@ -38,6 +38,8 @@ package struct Sweep {
     var stop = Executor.Stop.complete
     if left > 0, let slurm = options.slurm {
       stop = try store.run(on: slurm)
+      // A project can use variables to give itself another name in a shard.
+      if grid.isUntrusted { try rejectForeignOutput(in: store.results) }
       let summary = try store.results.summary()
       if stop == .complete, summary.runs < summary.requested {
         stop = summary.verdicts.failing > 0 ? .stopped : .outOfTime

@@ -62,6 +62,12 @@ package struct StoredRun: Sendable {
     guard isDirectory.boolValue else {
       throw ScenarioError(at: FileLocation(file: directory), "found a file; expected a run directory with \(name)")
     }
+    // A stored run is trusted, so a project must not be able to pass one off as its Compose file.
+    guard !directory.hasComposeName else {
+      throw ScenarioError(
+        at: FileLocation(file: directory),
+        "this is a directory with the name of a Compose file; expected a run directory with another name")
+    }
     let path = directory.hasSuffix("/") ? directory + name : "\(directory)/\(name)"
     if let data = ConfinedPath(name, below: directory).contents() { return (path, Array(data)) }
     guard let data = ConfinedPath(name + ".gz", below: directory).contents() else {

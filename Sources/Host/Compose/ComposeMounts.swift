@@ -124,7 +124,7 @@ struct ComposeMounts {
 
   private static func denial(of path: String, _ replacement: String) -> String {
     "is outside of the project, and is replaced by an empty \(replacement); if the project may read it, "
-      + "allow it with --set \(Privileges.grantKey)=\((resolvedPath(path) ?? path).shellQuoted)"
+      + "allow it with \(Privileges.option(granting: resolvedPath(path) ?? path))"
   }
 
   /// Writes a host path relative to its file, because the path of the project may contain a colon.

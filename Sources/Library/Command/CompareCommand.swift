@@ -243,11 +243,11 @@ struct BaselineComparison: ParsableArguments {
 
   /// The command line that regenerates the comparison table.
   private func command(_ plan: Plan, paths: [String], report: String?) -> String {
-    var arguments = ["./faultline", "compare"] + paths
+    var arguments = ["compare"] + paths
     arguments += ["--baseline", plan.baseline, "--seeds", plan.seeds.defaultValueDescription]
     arguments += settings.texts.flatMap { ["--set", $0] }
     arguments += ["--measures", measures.defaultValueDescription, "--out", plan.out]
     if let report { arguments += ["--report", report] }
-    return Invocation.shell(arguments)
+    return Invocation.command(arguments)
   }
 }

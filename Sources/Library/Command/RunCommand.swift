@@ -93,7 +93,8 @@ package struct RunCommand: AsyncParsableCommand {
 
   /// The settings of the environment, of the test command and of `--set`, in the order in which they apply.
   package func allSettings() throws -> [String] {
-    try OTelEnvironment().settings() + (tests.isEmpty ? [] : SuiteCommand(tests).settings) + settings.texts
+    let suite = try tests.isEmpty ? [] : SuiteCommand(tests, settings: settings.texts).settings
+    return try OTelEnvironment().settings() + suite + settings.texts
   }
 
   package mutating func run() async throws {

@@ -21,11 +21,12 @@ struct BaselineTests {
       try Data("Before.\n<!-- begin table -->\nold\n<!-- end table -->\nAfter.\n".utf8).write(
         to: URL(fileURLWithPath: page))
       // Stored results are not run again.
-      let again = try Tool.run(compare + ["--report", page, "--quiet"])
+      let again = try Tool.run(
+        compare + ["--report", page, "--quiet"], environment: ["FAULTLINE_COMMAND": "/bin/ours"])
       #expect(again.status == 0 && again.output.isEmpty, "\(again.errors)")
       let text = try String(contentsOfFile: page, encoding: .utf8)
       #expect(
-        text.hasPrefix("Before.\n<!-- begin table -->\n\n    ./faultline compare ") && text.hasSuffix("\nAfter.\n"))
+        text.hasPrefix("Before.\n<!-- begin table -->\n\n    /bin/ours compare ") && text.hasSuffix("\nAfter.\n"))
       #expect(!text.contains("old") && text.contains(rows[0]) && text.contains(rows[1]))
       #expect(text.contains("--baseline network.latency=1200us --seeds 1..6"))
     }

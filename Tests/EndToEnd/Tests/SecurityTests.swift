@@ -48,7 +48,8 @@ struct SecurityTests {
 
   @Test(
     "A directory with the name of a Compose file is taken neither for scenarios nor for a stored run",
-    arguments: ["compose.yaml", "compose.yaml/", "compose.json", "docker-compose"], ["validate", "shrink"])
+    arguments: ["compose.yaml", "compose.yaml/", "compose.json", "docker-compose"],
+    ["validate", "shrink", "replay"])
   func directoryAsFile(name: String, command: String) throws {
     let scenario = try String(contentsOfFile: Tool.leaderCrash, encoding: .utf8)
     let project = try ComposeProject("", files: ["p/\(name)/trusted.yaml": scenario])
@@ -217,7 +218,49 @@ struct SecurityTests {
   func suggestedGrant() throws {
     let project = try ComposeProject("services: {a: {image: x, env_file: '/etc/a;touch b'}}")
     let errors = try project.faultline(["validate", "compose.yaml"]).errors
-    #expect(errors.contains("allow_volumes='/etc/a;touch b'"), "\(errors)")
+    #expect(errors.contains(#"allow_volumes='"/etc/a;touch b"'"#), "\(errors)")
+  }
+
+  @Test("A suggested grant does not cover a parent directory, as it would if YAML took the rest for a comment")
+  func grantWithComment() throws {
+    let project = try ComposeProject("services: {a: {image: x, env_file: ['/etc #/fonts', /etc/passwd]}}")
+    let errors = try project.faultline(["validate", "compose.yaml"]).errors
+    let grant = try #require(errors.firstMatch(of: /--set (.*)='(.*)'/))
+    let granted = try project.faultline(["validate", "compose.yaml", "--set", "\(grant.1)=\(grant.2)"])
+    #expect(granted.status == 65 && granted.errors.contains("/etc #/fonts"), "\(granted.text)")
+    #expect(grant.2 == #""/etc #/fonts""#)
+  }
+
+  @Test("A project cannot reach its parent directory through a name that merges with the following slash")
+  func mergedSlash() throws {
+    let path = "in\u{0600}/compose.yaml"
+    let project = try ComposeProject("", files: [path: "services: {a: {image: x, env_file: '${KEY}'}}", "key": ""])
+    let result = try project.faultline(
+      ["validate", "\(project.directory)/\(path)"], environment: ["KEY": "\(project.directory)/key"])
+    #expect(result.status == 65 && result.errors.contains("key is outside"), "\(result.text)")
+  }
+
+  @Test("A symlink beside a test command shows the tests a host directory only with a grant")
+  func symlinkedInterpreter() throws {
+    try Tool.within { outside in
+      let project = try project(files: ["bin/check": "#!/bin/sh\ntest -e \(outside)/key"])
+      try project.shell("touch \(outside)/key; ln -s \(outside)/key bin/python3")
+      let run = ["run", "compose.yaml", "--artifacts", "none"]
+      let grant = "cluster.server.allow_volumes=\(outside)"
+      let refused = try project.faultline(run + ["--", "bin/check"])
+      #expect(refused.status == 65 && refused.errors.contains(grant), "\(refused.text)")
+      let granted = try project.faultline(run + ["--set", grant, "--", "bin/check"])
+      #expect(granted.status == 0, "\(granted.text)")
+    }
+  }
+
+  @Test("A virtual environment that is a symlink to the root directory does not grant it")
+  func symlinkedEnvironment() throws {
+    let project = try project(files: ["elsewhere/file": ""])
+    try project.shell("ln -s / .venv")
+    let result = try Tool.run(
+      ["run", "../compose.yaml", "--", "../.venv/bin/true"], in: "\(project.directory)/elsewhere")
+    #expect(result.status == 65 && result.errors.contains("is a symlink into /;"), "\(result.text)")
   }
 
   @Test("A service sees no host files, and a client sees no private files")

@@ -153,6 +153,25 @@ struct SlurmTests {
     }
   }
 
+  @Test(
+    "An untrusted project cannot add results under another name in a shard",
+    .enabled(if: ComposeProject.isSupported))
+  func renamedInShard() throws {
+    let project = try ComposeProject(
+      """
+      name: p${SLURM_ARRAY_TASK_ID:+x}
+      services: {a: {image: ./root, command: sleep 99}}
+      x-faultline: {duration: 1s}
+      """)
+    let sweep = ["sweep", "\(project.directory)/compose.yaml", "--out"]
+    // The project ships the shard's store, so that the shard does not start with a copy of the parent's.
+    let part = "\(project.directory)/out/parts/1"
+    try Tool.run(sweep + [part], environment: ["SLURM_ARRAY_TASK_ID": "1"])
+    try Tool.query("DELETE FROM runs", in: part)
+    let result = try FakeSlurm(in: project.directory).run(sweep + ["\(project.directory)/out", "--shards", "1"])
+    #expect(result.status == 65 && result.errors.contains("found results of 'px'"), "\(result.text)")
+  }
+
   @Test("Conflicting options exit with 64, and a machine without Slurm with 69")
   func rejections() throws {
     try SweepFixture.within { (directory: String) throws -> Void in

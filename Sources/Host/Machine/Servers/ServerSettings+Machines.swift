@@ -79,7 +79,7 @@ extension ServerSettings {
       }
       for volume in container.volumes where volume.isHostPath && !allowed.contains(where: volume.source.isWithin) {
         throw cluster.error(
-          "the volume \(volume.source) is outside of \(directory); allow it with --set cluster.server.allow_volumes=\(volume.source.shellQuoted)"
+          "the volume \(volume.source) is outside of \(directory); allow it with \(Privileges.option(granting: volume.source))"
         )
       }
     }
