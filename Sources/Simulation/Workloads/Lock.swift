@@ -61,7 +61,7 @@ package struct Lock: Workload {
     }
     if let refusal = Self.lastingRefusal(in: history, grants) {
       return .inconclusive(
-        "the lock may be stuck: \(refusal.client) was refused after the holder had released it, "
+        "the lock may be stuck: \(refusal.client) was refused after the holder had given it up, "
           + "and it never changed hands again")
     }
     return .passed("the lock was granted \(HumanFormat.count(UInt64(grants.count { !$0.wasHolding }), "time"))")
@@ -73,10 +73,11 @@ package struct Lock: Workload {
     operation.function == .acquire && outcome.kind == .fail && outcome.error?.hasPrefix("conflict") == true
   }
 
-  /// Returns an `acquire` that found the lock taken although its last holder had released it.
+  /// Returns an `acquire` that found the lock taken although its last holder had tried to release it.
   ///
-  /// This is no violation, because a client whose request timed out may have held the lock. But the holder's later
-  /// grants are no evidence that the lock works, because a server that ignores releases would give them too.
+  /// This is no violation, because the release may have failed, or a client whose request timed out may have held the
+  /// lock. But the holder's later grants are no evidence that the lock works, because a server that cannot release
+  /// it would give them too.
   private static func lastingRefusal(in history: History, _ grants: [Call]) -> Call? {
     let latestFirst = grants.sorted { $0.end > $1.end }
     let holder = latestFirst.first?.client
@@ -84,7 +85,7 @@ package struct Lock: Workload {
     var releasedAt = Int64.max
     for (call, outcome) in history.events where call.call >= handOver.end {
       if call.operation.function == .release {
-        if outcome?.kind == .ok, call.client == holder, call.wasHolding { releasedAt = call.end }
+        if outcome != nil, call.client == holder, call.wasHolding { releasedAt = call.end }
       } else if call.outcome?.kind != .fail {
         releasedAt = .max
       } else if let outcome, isTaken(call.operation, outcome), call.call > releasedAt {

@@ -239,6 +239,7 @@ struct WorkloadTests {
     }
     #expect(try isInconclusive(release(2) + refusal + grant(2)))
     #expect(try isInconclusive(release(2) + refusal.replacing("1", with: "2")))
+    #expect(try isInconclusive(release(2).replacing("ok", with: "fail") + refusal + grant(2)))
     #expect(try !isInconclusive(release(2) + grant(2) + refusal))
     #expect(try !isInconclusive(release(2) + "3 invoke acquire; " + refusal))
     #expect(try !isInconclusive(release(2) + refusal + grant(1)))
