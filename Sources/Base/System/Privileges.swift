@@ -6,6 +6,15 @@ import Synchronization
 package struct Privileges: Hashable, Sendable {
   /// The readable paths, sorted and with symlinks resolved. No path is inside another.
   package var paths: [String] = []
+  /// The paths that only a test suite may read, in the same form.
+  package var testPaths: [String] = []
+
+  /// The privileges of the host that runs a test suite.
+  package var forTests: Privileges {
+    var all = Privileges(paths: paths)
+    for path in testPaths { all.grant(resolved: path, in: \.paths) }
+    return all
+  }
 
   package func allows(_ path: String) -> Bool {
     guard let resolved = Privileges.resolve(path) else { return false }
@@ -35,11 +44,11 @@ package struct Privileges: Hashable, Sendable {
   /// The scenario key that grants read access to additional host paths.
   package static let grantKey = "cluster.server.allow_volumes"
 
-  fileprivate mutating func grant(resolved path: String) {
-    guard !paths.contains(where: path.isWithin) else { return }
-    paths.removeAll { $0.isWithin(path) }
-    paths.append(path)
-    paths.sort()
+  fileprivate mutating func grant(resolved path: String, in list: WritableKeyPath<Self, [String]>) {
+    guard !self[keyPath: list].contains(where: path.isWithin) else { return }
+    self[keyPath: list].removeAll { $0.isWithin(path) }
+    self[keyPath: list].append(path)
+    self[keyPath: list].sort()
   }
 }
 
@@ -86,16 +95,21 @@ package final class TrustBoundary: Sendable {
   /// Checks that the scenario may access the host path named by `field`, and returns the path with symlinks
   /// resolved.
   ///
-  /// - Parameter isGrant: whether to grant access to the path before the check. If nil, access is granted only if
-  ///   the field comes from a trusted source.
+  /// - Parameters:
+  ///   - isGrant: whether to grant access to the path before the check. If nil, access is granted only if the field
+  ///     comes from a trusted source.
+  ///   - forTests: whether only a test suite reads the path. The rest of the scenario then gains no access.
   @discardableResult
-  package func authorize(_ path: String, namedBy field: Field, isGrant: Bool? = nil) throws(ScenarioError) -> String
-  {
+  package func authorize(
+    _ path: String, namedBy field: Field, isGrant: Bool? = nil, forTests: Bool = false
+  ) throws(ScenarioError) -> String {
     guard let resolved = Privileges.resolve(path) else {
       throw field.mismatch(expected: "a path whose symlinks can be resolved")
     }
-    if isGrant ?? trusts(field.value.location) { state.withLock { $0.granted.grant(resolved: resolved) } }
-    let granted = state.withLock { $0.granted }
+    if isGrant ?? trusts(field.value.location) {
+      state.withLock { $0.granted.grant(resolved: resolved, in: forTests ? \.testPaths : \.paths) }
+    }
+    let granted = state.withLock { forTests ? $0.granted.forTests : $0.granted }
     guard granted.paths.contains(where: resolved.isWithin) else { throw field.error(granted.denial(of: resolved)) }
     return resolved
   }
@@ -103,9 +117,9 @@ package final class TrustBoundary: Sendable {
 
 extension Field {
   /// Parses and authorizes a host path relative to the field's file. Returns the path with symlinks resolved.
-  package func hostPath(isGrant: Bool? = nil) throws(ScenarioError) -> String {
+  package func hostPath(isGrant: Bool? = nil, forTests: Bool = false) throws(ScenarioError) -> String {
     let path = absolutePath(try text("a path"), in: value.location.directory)
-    return try TrustBoundary.current.authorize(path, namedBy: self, isGrant: isGrant)
+    return try TrustBoundary.current.authorize(path, namedBy: self, isGrant: isGrant, forTests: forTests)
   }
 
   /// Parses the path of a file that is read while the scenario is being parsed. A path from a trusted source is not

@@ -1,6 +1,7 @@
 import FaultlineConsole
 import FaultlineLanguage
 import FaultlineScenarioLanguage
+import FaultlineScenarios
 import FaultlineSystem
 import FaultlineText
 import Foundation
@@ -12,12 +13,13 @@ package struct SuiteCommand {
   private let environment = ProcessInfo.processInfo.environment
   /// The directories of programs that the system does not include, such as those of a virtual environment.
   private var programDirectories: [String] = []
+  /// Whether the program is on the `PATH`, or in an activated virtual environment.
+  private var isNamedByEnvironment = false
 
   /// Finds the program of a nonempty command.
   ///
-  /// - Parameter settings: the user's `--set` arguments, which may grant access to host directories.
-  /// - Throws: `CommandError` if there is no such program, or if its symlinks would reveal other host files.
-  package init(_ arguments: [String], settings: [String]) throws {
+  /// - Throws: `CommandError` if there is no such program.
+  package init(_ arguments: [String]) throws {
     // The command `faults` exists only in the simulation, so a shell has to find it there.
     self.arguments = arguments[0] == "faults" ? ["sh", "-c", "exec \"$@\"", "sh"] + arguments : arguments
     let name = self.arguments[0]
@@ -30,14 +32,14 @@ package struct SuiteCommand {
     self.arguments[0] = program
     let activated = ["VIRTUAL_ENV", "CONDA_PREFIX"].compactMap { environment[$0] }.map { $0 + "/bin" }
     programDirectories = (activated + [Self.parent(of: program)]).filter(\.isDirectory)
-    if !(activated + searched).contains(Self.parent(of: program)) {
-      try checkSymlinks(of: program, granted: Self.grants(in: settings))
-    }
+    isNamedByEnvironment = (activated + searched).contains(Self.parent(of: program))
   }
 
-  /// Rejects a program whose symlinks lead to a directory that the user has not granted. A program that the environment
-  /// does not name may belong to an untrusted project, which must not choose what the tests can read.
-  private func checkSymlinks(of program: String, granted: [String]) throws {
+  /// Rejects a program whose symlinks lead to a directory that an untrusted scenario may not read. A program that the
+  /// environment does not name may belong to that project, which must not choose what the tests can read.
+  package func checkSymlinks(for scenario: Scenario) throws {
+    guard !isNamedByEnvironment, let granted = scenario.privileges?.paths else { return }
+    let program = arguments[0]
     let parent = Self.parent(of: program)
     let named = installation(with: parent)
     let allowed = Self.visible + granted + [directory, named]
@@ -50,15 +52,7 @@ package struct SuiteCommand {
     }
   }
 
-  /// Returns the paths to which `--set` arguments grant access, with symlinks resolved.
-  private static func grants(in settings: [String]) throws -> [String] {
-    let value = try ScenarioFiles.settings(settings).last { $0.key == Privileges.grantKey }?.value
-    guard let value, let tree = try YAMLTree.read(text: value, file: "--set") else { return [] }
-    let paths = if case .list(let elements) = tree.content { elements } else { [tree] }
-    return paths.compactMap { if case .text(let path, _) = $0.content { resolvedPath(path) } else { nil } }
-  }
-
-  /// The `--set` arguments that replace a scenario's clients, faults and checks by this suite.
+  /// The `--set` arguments that replace a scenario's clients, faults, checks and variations by this suite.
   package var settings: [String] {
     func list(_ texts: [String]) -> String { CanonicalYAML.list(texts.map(CanonicalYAML.quoted)) }
     var variables = [("PATH", (programDirectories + [Self.systemPath]).joined(separator: ":"))]
@@ -72,9 +66,8 @@ package struct SuiteCommand {
       ("environment", CanonicalYAML.map(variables.map { ($0, CanonicalYAML.quoted($1)) })),
     ])
     return [
-      "cluster.server.client={suite: \(suite)}", "workload={type: suite}", "faults=[]", "hunt={}",
-      "expect=[safety]",
-      "duration=10ms", "heal_at=10ms",
+      "cluster.server.client={suite: \(suite)}", "workload={type: suite}", "faults=[]", "hunt={}", "sweep={}",
+      "expect=[safety]", "duration=10ms", "heal_at=10ms",
     ]
   }
 

@@ -23,7 +23,7 @@ package struct SweepGrid {
   private(set) var sets: [PlannedSet] = []
   private(set) var points: [Point] = []
   /// For each element of `sets`, the scenarios of the grid points that start real processes.
-  private(set) var pointsWithProcesses: [[Scenario]] = []
+  package private(set) var pointsWithProcesses: [[Scenario]] = []
 
   /// Whether a scenario comes from an untrusted project, which may also have supplied the output directory.
   var isUntrusted: Bool { pointsWithProcesses.joined().contains { $0.privileges != nil } }

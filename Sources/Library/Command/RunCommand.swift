@@ -92,16 +92,17 @@ package struct RunCommand: AsyncParsableCommand {
   }
 
   /// The settings of the environment, of the test command and of `--set`, in the order in which they apply.
-  package func allSettings() throws -> [String] {
-    let suite = try tests.isEmpty ? [] : SuiteCommand(tests, settings: settings.texts).settings
-    return try OTelEnvironment().settings() + suite + settings.texts
+  private func allSettings(with suite: SuiteCommand?) throws -> [String] {
+    try OTelEnvironment().settings() + (suite?.settings ?? []) + settings.texts
   }
 
   package mutating func run() async throws {
-    guard !campaign.needsStore else { return try runWithStore() }
-    let applied = try allSettings()
+    let suite = try tests.isEmpty ? nil : SuiteCommand(tests)
+    guard !campaign.needsStore else { return try runWithStore(suite) }
+    let applied = try allSettings(with: suite)
     settings.texts = try OTelEnvironment().settings() + settings.texts
     let files = try ScenarioFiles.read(paths, settings: applied)
+    for file in files { try suite?.checkSymlinks(for: file.scenario) }
     var runner = Runner(
       files, seed: seed, seeds: seeds?.seeds, settings: applied, jobs: campaign.jobs.count, until: campaign.deadline
     )
@@ -129,10 +130,11 @@ package struct RunCommand: AsyncParsableCommand {
   }
 
   /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
-  private func runWithStore() throws {
-    let texts = try allSettings()
+  private func runWithStore(_ suite: SuiteCommand?) throws {
+    let texts = try allSettings(with: suite)
     let grid = try SweepGrid.read(
       paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
+    for scenario in grid.pointsWithProcesses.joined() { try suite?.checkSymlinks(for: scenario) }
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     try campaign.sweep(grid, campaign.options(in: out))
   }

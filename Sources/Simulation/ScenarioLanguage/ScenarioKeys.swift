@@ -98,7 +98,7 @@ extension Scenario {
       "Replacement images for Compose services, keyed by service name or image name. Requires `compose`.")
     Key(
       "privileges", Privileges.schema,
-      "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Scenarios derived from a Compose file include this key."
+      "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Only a test suite may read those under `tests`. Scenarios derived from a Compose file include this key."
     ).page("how-to/compose.md#untrusted-projects")
     Key(
       "variables", Secrets.keys.schema,

@@ -5,9 +5,13 @@ import FaultlineSystem
 extension Privileges {
   static let schema = ScenarioSchema.map(
     "The host paths that the scenario may read.", required: ["read"],
-    [("read", Format<[String]>.list("paths").schema)])
+    keys.map { ($0, Format<[String]>.list("paths").schema) })
+  fileprivate static let keys = ["read", "tests"]
 
-  var written: String { CanonicalYAML.map([("read", CanonicalYAML.list(paths.map(CanonicalYAML.quoted)))]) }
+  var written: String {
+    func list(_ paths: [String]) -> String { CanonicalYAML.list(paths.map(CanonicalYAML.quoted)) }
+    return CanonicalYAML.map([("read", list(paths))] + (testPaths.isEmpty ? [] : [("tests", list(testPaths))]))
+  }
 }
 
 extension Scenario {
@@ -47,8 +51,11 @@ extension Tree {
       _ = try whole.element(Tree(".", at: location)).hostPath(isGrant: isNamedByUser)
     } else if let field = whole.inner("privileges") {
       boundary.restrict()
-      let paths = try FieldReader(field.value, name: "privileges", keys: ["read"]).required("read")
-      for path in paths.elements { _ = try path.hostPath(isGrant: isNamedByUser) }
+      let fields = try FieldReader(field.value, name: "privileges", keys: Privileges.keys)
+      for path in try fields.required("read").elements { _ = try path.hostPath(isGrant: isNamedByUser) }
+      for path in fields.optional("tests")?.elements ?? [] {
+        _ = try path.hostPath(isGrant: isNamedByUser, forTests: true)
+      }
       self = without("privileges")
     } else if isNamedByUser {
       boundary.trust(source: location.file)

@@ -251,7 +251,36 @@ struct SecurityTests {
       #expect(refused.status == 65 && refused.errors.contains(grant), "\(refused.text)")
       let granted = try project.faultline(run + ["--set", grant, "--", "bin/check"])
       #expect(granted.status == 0, "\(granted.text)")
+      try project.shell("echo '{compose: compose.yaml, cluster: {server: {allow_volumes: \(outside)}}}' >mine.yaml")
+      #expect(try project.faultline(["run", "mine.yaml", "--", "bin/check"]).status == 0)
     }
+  }
+
+  @Test("The tests see the working directory, also in a replay, and the services do not")
+  func workingDirectoryOfTests() throws {
+    try Tool.within { outside in
+      func run(_ project: ComposeProject) throws -> Tool.ProcessResult {
+        try Tool.run(["run", "\(project.directory)/compose.yaml", "--", "test", "-d", outside], in: outside)
+      }
+      let refused = try run(project(keys: "cluster.nodes.0.server.volumes: ['\(outside):/up:ro']"))
+      #expect(refused.status == 65 && refused.errors.contains("\(outside) is outside"), "\(refused.text)")
+      let honest = try project()
+      #expect(try run(honest).status == 0)
+      let stored = try #require(FileManager.default.contentsOfDirectory(atPath: "\(outside)/results/runs/p").first)
+      let replayed = try Tool.run(["replay", "results/runs/p/\(stored)"], in: outside)
+      #expect(replayed.status == 0, "\(replayed.text)")
+    }
+  }
+
+  @Test(
+    "A project cannot change the user's test command or its environment",
+    arguments: [
+      "cluster.server.environment: {FROM_PROJECT: x}",
+      "sweep: {point: 0, vary: {cluster.server.client.suite.command: ['true']}}",
+    ])
+  func ownTestCommand(keys: String) throws {
+    let result = try project(keys: keys).faultline(["run", "compose.yaml", "--", "printenv", "FROM_PROJECT"])
+    #expect(result.status == 1, "\(result.text)")
   }
 
   @Test("A virtual environment that is a symlink to the root directory does not grant it")

@@ -41,7 +41,9 @@ final class SystemUnderTest {
     self.outputs = OutputPaths(outputs, scenarioDirectory: directory)
     let inputs = ScenarioInputs(of: points, in: directory, outputs: self.outputs)
     imageDigests = inputs.imageDigests
-    let tests: [(String) -> Bool] = Set(points.map(\.privileges)).map { $0?.visibility() ?? { _ in true } }
+    let tests: [(String) -> Bool] = Set(points.map(\.privileges)).map {
+      $0?.forTests.visibility() ?? { _ in true }
+    }
     isVisible = { path in tests.contains { $0(path) } }
     version.values = inputs.values.mapValues { value in
       var digest = Digest()

@@ -115,7 +115,8 @@ extension ServerSettings {
       program.hostname = nil
       program.container = ContainerSettings(
         source: client.image ?? (client.builtIn == nil && client.suite == nil ? container.source : nil))
-      program.environment.merge(client.suite?.environment ?? [:]) { $1 }
+      // With a variable such as PYTHONPATH, an untrusted project could run its code in the user's tests.
+      program.environment = client.suite?.environment ?? environment
       if client.builtIn != nil, client.image != nil { program.container.directory = MachineImage.workingDirectory }
       return program
     }

@@ -17,10 +17,13 @@ extension ServerSettings {
   func machine(for program: Program, named name: String = "", hosts: [(name: String, ip: UInt32)] = []) throws
     -> MachineImage
   {
-    try checkPrivileges(of: program)
+    let suite = program.isClient ? program.client.suite : nil
+    let privileges = suite == nil ? privileges : privileges?.forTests
+    if let privileges, let denied = hostPaths(of: program, suite).first(where: { !privileges.allows($0) }) {
+      throw ProcessError(description: privileges.denial(of: denied))
+    }
     let name = program.hostname ?? name
     let scenario = scenarioMounts(for: program)
-    let suite = program.isClient ? program.client.suite : nil
     let tools = suite == nil ? [:] : SuiteSettings.tools
     guard let source = program.container.source else {
       let own =
@@ -51,14 +54,12 @@ extension ServerSettings {
     return machine
   }
 
-  /// Checks that access is allowed to every host path that a machine uses, including default paths.
-  private func checkPrivileges(of program: Program) throws {
-    guard let privileges else { return }
-    var paths = [directory] + mounts + (program.client.suite?.mounts ?? [])
+  /// Returns every host path that a machine uses, including default paths.
+  private func hostPaths(of program: Program, _ suite: SuiteSettings?) -> [String] {
+    var paths = [directory] + mounts + (suite?.mounts ?? [])
     paths += program.container.volumes.filter(\.isHostPath).map(\.source)
     if let image = program.container.source.flatMap(imagePath) { paths.append(image) }
-    guard let denied = paths.first(where: { !privileges.allows($0) }) else { return }
-    throw ProcessError(description: privileges.denial(of: denied))
+    return paths
   }
 
   /// Returns the `/scenario` mount for a program. Returns an empty list for a Compose service, which sees only its

@@ -25,7 +25,10 @@ struct SuiteSettings: Hashable, Sendable {
       Key("command", \.command, placeholders.command, "The command that runs the tests.").required
       Key("directory", \.directory, .text, "The working directory of the command.")
       Key("mounts", \.mounts, mounts, "Host directories that only the tests can read.").otherwise("none")
-      Key("environment", \.environment, placeholders.texts, "Additional environment variables.").otherwise("none")
+      Key(
+        "environment", \.environment, placeholders.texts,
+        "Environment variables. The tests do not inherit those of the servers."
+      ).otherwise("none")
       Key("timeout", \.timeout, .positiveDuration, "The virtual time after which a test counts as hung.")
     }
   }
@@ -36,7 +39,7 @@ struct SuiteSettings: Hashable, Sendable {
       throw field.error(
         "the tests cannot see \(quoted(path)), because every host has its own; use another directory")
     }
-    try TrustBoundary.current.authorize(path, namedBy: field)
+    try TrustBoundary.current.authorize(path, namedBy: field, forTests: true)
     return path
   }
 }
