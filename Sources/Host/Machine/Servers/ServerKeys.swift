@@ -168,7 +168,7 @@ extension ServerSettings.Program {
       ).otherwise("none")
       Key(
         "environment", \.environment, placeholders.texts,
-        "Additional environment variables for servers and clients."
+        "Additional environment variables for servers and clients, but not for a test suite."
       )
       .otherwise("none")
       Key("sysctls", \.tcp, TCPSettings.keys.format, TCPSettings.keys.explanation)
