@@ -82,17 +82,23 @@ package struct Lock: Workload {
     let latestFirst = grants.sorted { $0.end > $1.end }
     let holder = latestFirst.first?.client
     guard let handOver = latestFirst.prefix(while: { $0.client == holder }).last else { return nil }
-    var releasedAt = Int64.max
+    var release: Call?
+    var refusalAfterFailure: Call?
     for (call, outcome) in history.events where call.call >= handOver.end {
       if call.operation.function == .release {
-        if outcome != nil, call.client == holder, call.wasHolding { releasedAt = call.end }
+        // This uses the invocation, because a call with an unknown outcome ends after all others.
+        guard outcome == nil, call.client == holder, call.wasHolding else { continue }
+        release = call
+        // The earlier releases may have failed because of a fault.
+        if call.isOK { refusalAfterFailure = nil }
       } else if call.outcome?.kind != .fail {
-        releasedAt = .max
-      } else if let outcome, isTaken(call.operation, outcome), call.call > releasedAt {
-        return call
+        release = nil
+      } else if let outcome, let release, isTaken(call.operation, outcome), call.call > release.stop {
+        if release.isOK { return call }
+        refusalAfterFailure = call
       }
     }
-    return nil
+    return refusalAfterFailure
   }
 
   private static func checkHolders(_ history: History) -> Anomaly? {
