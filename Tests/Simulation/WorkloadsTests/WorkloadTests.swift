@@ -240,7 +240,7 @@ struct WorkloadTests {
     #expect(try isInconclusive(release(2) + refusal + grant(2)))
     #expect(try isInconclusive(release(2) + refusal.replacing("1", with: "2")))
     for outcome in ["fail", "info"] {
-      let failure = release(2).replacing("ok", with: outcome) + refusal + grant(2)
+      let failure = release(2).replacing(" ok ", with: " \(outcome) ") + refusal + grant(2)
       #expect(try isInconclusive(failure))
       #expect(try !isInconclusive(failure + release(2)))
     }
