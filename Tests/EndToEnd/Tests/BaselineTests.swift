@@ -11,7 +11,8 @@ struct BaselineTests {
       let compare =
         ["compare", "\(directory)/quick.yaml", "--seeds", "1..6", "--out", "\(directory)/p", "--measures"]
         + ["client_latency.p50,availability"] + Self.slow
-      let shown = try Tool.run(compare)
+      let launcher = ["FAULTLINE_COMMAND": "/bin/ours"]
+      let shown = try Tool.run(compare, environment: launcher)
       #expect(shown.status == 0, "\(shown.errors)")
       let rows = shown.output.split(separator: "\n").filter { $0.hasPrefix("| quick |") }
       #expect(rows.count == 2 && rows[0].contains("| client latency.p50 | 6 |"))
@@ -21,8 +22,7 @@ struct BaselineTests {
       try Data("Before.\n<!-- begin table -->\nold\n<!-- end table -->\nAfter.\n".utf8).write(
         to: URL(fileURLWithPath: page))
       // Stored results are not run again.
-      let again = try Tool.run(
-        compare + ["--report", page, "--quiet"], environment: ["FAULTLINE_COMMAND": "/bin/ours"])
+      let again = try Tool.run(compare + ["--report", page, "--quiet"], environment: launcher)
       #expect(again.status == 0 && again.output.isEmpty, "\(again.errors)")
       let text = try String(contentsOfFile: page, encoding: .utf8)
       #expect(
