@@ -11,7 +11,7 @@ struct BaselineTests {
       let compare =
         ["compare", "\(directory)/quick.yaml", "--seeds", "1..6", "--out", "\(directory)/p", "--measures"]
         + ["client_latency.p50,availability"] + Self.slow
-      let launcher = ["FAULTLINE_COMMAND": "/bin/ours"]
+      let launcher = ["FAULTLINE_COMMAND": "/ours/faultline"]
       let shown = try Tool.run(compare, environment: launcher)
       #expect(shown.status == 0, "\(shown.errors)")
       let rows = shown.output.split(separator: "\n").filter { $0.hasPrefix("| quick |") }
@@ -26,7 +26,8 @@ struct BaselineTests {
       #expect(again.status == 0 && again.output.isEmpty, "\(again.errors)")
       let text = try String(contentsOfFile: page, encoding: .utf8)
       #expect(
-        text.hasPrefix("Before.\n<!-- begin table -->\n\n    /bin/ours compare ") && text.hasSuffix("\nAfter.\n"))
+        text.hasPrefix("Before.\n<!-- begin table -->\n\n    /ours/faultline compare ")
+          && text.hasSuffix("\nAfter.\n"))
       #expect(!text.contains("old") && text.contains(rows[0]) && text.contains(rows[1]))
       #expect(text.contains("--baseline network.latency=1200us --seeds 1..6"))
     }

@@ -167,7 +167,6 @@ struct SlurmTests {
     // The project ships the shard's store, so that the shard does not start with a copy of the parent's.
     let part = "\(project.directory)/out/parts/1"
     try Tool.run(sweep + [part], environment: ["SLURM_ARRAY_TASK_ID": "1"])
-    try Tool.query("DELETE FROM runs", in: part)
     let result = try FakeSlurm(in: project.directory).run(sweep + ["\(project.directory)/out", "--shards", "1"])
     #expect(result.status == 65 && result.errors.contains("found results of 'px'"), "\(result.text)")
   }
