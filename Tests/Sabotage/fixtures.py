@@ -94,6 +94,9 @@ def real_cluster(cell):
         "cluster"
     ]
     server = cluster["server"]
+    if cell.client == "mariadb":
+        # Without a binary log, it exposes unsynced commits (scenarios/servers/findings/mariadb-read-before-sync.yaml).
+        server["command"] += " --log-bin --sync-binlog=1"
     server["command"] = (
         f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"
     )
