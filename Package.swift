@@ -243,13 +243,13 @@ let liveClusters: [Target] = [
     name: module("LiveProtocol"), dependencies: [live("SwiftProtobuf", "swift-protobuf")],
     path: "Sources/Live/LiveProtocol", swiftSettings: settings(of: "Live/LiveProtocol")),
   target(
-    "Live/Live", "SQL Observability LiveHost LiveProtocol Identity Certificates",
+    "Live/Live", "Observability LiveHost LiveProtocol Identity Certificates",
     [
       live("X509", "swift-certificates"), live("NIOPosix", "swift-nio"), live("NIOSSL", "swift-nio-ssl"),
       live("GRPCCore", "grpc-swift-2"), live("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport"),
       live("Hummingbird", "hummingbird"), live("HummingbirdHTTP2", "hummingbird"),
       live("AsyncHTTPClient", "async-http-client"),
-    ], embeds: ["Node/openapi.yaml", "Service/service.html"]),
+    ], embeds: ["Node/openapi.yaml"]),
 ]
 
 let library: [Target] = [

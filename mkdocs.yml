@@ -81,7 +81,6 @@ nav:
           - docs/how-to/replication.md
           - docs/how-to/live.md
           - docs/how-to/live-runs.md
-          - docs/how-to/service.md
           - docs/how-to/certificates.md
           - docs/how-to/spire.md
   - Reference:

@@ -22,7 +22,7 @@ struct LiveTool: AsyncParsableCommand {
       """,
     version: Version.text,
     subcommands: [
-      InitCluster.self, RunNode.self, KVCommand.self, RunLive.self, Parity.self, Bench.self, Serve.self,
+      InitCluster.self, RunNode.self, KVCommand.self, RunLive.self, Parity.self, Bench.self,
       Export.self, ListKeys.self, SPIRECommand.self, CertsCommand.self, Simulate.self,
     ])
 
@@ -30,7 +30,7 @@ struct LiveTool: AsyncParsableCommand {
     Version.commit = String(cString: faultline_commit())
     prepareProcess()
     IncludedPrograms.add()
-    guard getenv(JobQueue.simulatorVariable) == nil else { return await FaultlineTool.main() }
+    guard getenv(Simulate.variable) == nil else { return await FaultlineTool.main() }
     Deprecations.warnAboutKeys()
     do {
       var command = try await asyncParseAsRoot(nil)
@@ -54,6 +54,9 @@ struct LiveTool: AsyncParsableCommand {
 }
 
 struct Simulate: ParsableCommand {
+  /// The environment variable that makes this executable behave as `faultline`.
+  static let variable = "FAULTLINE_LIVE_SIMULATES"
+
   static let configuration = CommandConfiguration(
     commandName: "sim",
     abstract: "Run a 'faultline' command in this build, which supports simulations with real certificates.")
@@ -65,7 +68,7 @@ struct Simulate: ParsableCommand {
 
   func run() throws {
     // Re-execute, because the simulator parses its own arguments and spawns more copies of this executable.
-    setenv(JobQueue.simulatorVariable, "1", 1)
+    setenv(Self.variable, "1", 1)
     setenv("FAULTLINE_SUBCOMMAND", "sim", 1)
     var signals = sigset_t()
     pthread_sigmask(SIG_SETMASK, &signals, nil)

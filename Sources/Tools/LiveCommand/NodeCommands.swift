@@ -82,47 +82,6 @@ struct ListKeys: ParsableCommand {
   func run() throws { try Terminal.print(NodeConfiguration.table) }
 }
 
-struct Serve: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    abstract: "Run a shared service with a web UI and an HTTP API for submitting scenarios.")
-
-  @Option(
-    help: ArgumentHelp("The listen address. Non-loopback addresses require --token-file.", valueName: "host:port"))
-  var listen = Address("127.0.0.1", 7_100)
-
-  @Option(help: ArgumentHelp("Store jobs and their files in this directory.", valueName: "dir"))
-  var data = "results/service"
-
-  @Option(
-    help: ArgumentHelp(
-      "A file with the secret that clients must send, as a bearer token or as any user's password.",
-      valueName: "file"))
-  var tokenFile: String?
-
-  @Option(help: "The maximum number of jobs that run at once. A single sweep job uses all CPU cores.")
-  var workers = 1
-
-  @Option(help: "The maximum number of queued jobs.")
-  var queue = 32
-
-  @Option(help: ArgumentHelp("The time limit for each job.", valueName: "time"))
-  var timeLimit = TimeSpan(argument: "2h")!
-
-  func validate() throws {
-    guard workers >= 1, queue >= 1 else { throw ValidationError("--workers and --queue must be at least 1") }
-    guard listen.isLoopback || tokenFile != nil else {
-      throw ValidationError("\(listen) is not a loopback address; --token-file is required")
-    }
-  }
-
-  func run() async throws {
-    Interruption.listen()
-    let token = try tokenFile.map(Token.init(file:))
-    let jobs = try JobQueue(directory: data, workers: workers, capacity: queue, timeLimit: timeLimit.nanoseconds)
-    try await TeamService(jobs, token: token).run(on: listen) { Interruption.isRequested }
-  }
-}
-
 struct Export: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Export a run's traces and metrics like 'faultline export', over any OTLP transport, without curl.")

@@ -212,10 +212,10 @@ private final class HandshakeCheck: ChannelInboundHandler {
 }
 
 /// A shared secret that authenticates requests.
-package struct Token: Equatable, Sendable {
+struct Token: Equatable, Sendable {
   private let secret: String
 
-  package init(file: String) throws(LiveError) {
+  init(file: String) throws(LiveError) {
     secret = String(decoding: try contents(file), as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
     guard secret.utf8.count >= 16, secret.utf8.allSatisfy({ $0 > 32 && $0 < 127 }) else {
       throw LiveError(.invalidArgument, "\(file): expected a token of at least 16 ASCII characters without spaces")
@@ -224,18 +224,12 @@ package struct Token: Equatable, Sendable {
 
   var header: String { "Bearer \(secret)" }
 
-  /// Checks an Authorization header. The secret may be a bearer token or, for browsers, a Basic password with any
-  /// user name.
+  /// Returns whether an Authorization header has the secret as its bearer token.
   func accepts(_ authorization: String?) -> Bool {
-    guard let words = authorization?.split(separator: " "), words.count == 2 else { return false }
-    let given: Data? =
-      switch words[0].lowercased() {
-      case "bearer": Data(words[1].utf8)
-      case "basic": Data(base64Encoded: String(words[1]))?.drop { $0 != UInt8(ascii: ":") }.dropFirst()
-      default: nil
-      }
+    guard let words = authorization?.split(separator: " "), words.count == 2, words[0].lowercased() == "bearer"
+    else { return false }
     // Compare hashes so that timing reveals nothing about the secret.
-    return given.map { SHA256.hash(data: $0) == SHA256.hash(data: Data(secret.utf8)) } ?? false
+    return SHA256.hash(data: Data(words[1].utf8)) == SHA256.hash(data: Data(secret.utf8))
   }
 }
 

@@ -18,13 +18,13 @@ final class WatchedProcess: @unchecked Sendable {
   ///
   /// - Parameter ended: called with the exit status, or with nil if a signal terminated the process.
   init(
-    _ arguments: [String], environment: [String: String?] = [:],
+    _ arguments: [String],
     line: @escaping @Sendable (String) -> Void = { _ in },
     ended: @escaping @Sendable (Int32?) -> Void = { _ in }
   ) throws {
     try closeDescriptorsOnExec()
     child = try ChildProcess(
-      arguments, errors: .output, environment: environment.merging([Self.childVariable: "1"]) { $1 })
+      arguments, errors: .output, environment: [Self.childVariable: "1"])
     running.enter()
     Thread.detachNewThread { [self] in
       while case .text(let text) = child.line() { line(text) }
