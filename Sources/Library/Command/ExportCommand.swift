@@ -87,11 +87,11 @@ package struct ExportCommand: ParsableCommand, Sendable {
     }
   }
 
-  package func run() throws { try run(over: nil) }
+  package func run() throws { try run(configuring: { _ in }) }
 
-  /// Runs the export, sending OTLP requests through `transport`, or through curl if it is nil.
-  package func run(over transport: OTLPExporter.Transport?) throws {
-    if let otlp { try sender.send(paths, to: otlp, over: transport, isQuiet: quiet) }
+  /// Runs the export. `configure` can replace the transport and the encoding of OTLP requests.
+  package func run(configuring configure: (inout OTLPExporter) -> Void) throws {
+    if let otlp { try sender.send(paths, to: otlp, isQuiet: quiet, configure) }
     if let csv {
       let isRun = (try? StoredRun.file("summary.json", of: paths[0])) != nil
       try isRun ? write(run: paths[0], to: csv) : write(sweep: paths[0], to: csv)

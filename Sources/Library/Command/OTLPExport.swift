@@ -60,15 +60,16 @@ struct OTLPExport: ParsableArguments, Sendable {
     }
   }
 
-  func send(_ directories: [String], to endpoint: String, over transport: OTLPExporter.Transport?, isQuiet: Bool)
+  func send(_ directories: [String], to endpoint: String, isQuiet: Bool, _ configure: (inout OTLPExporter) -> Void)
     throws
   {
-    var exporter = OTLPExporter(endpoint: endpoint, transport: transport) { Interruption.isRequested }
+    var exporter = OTLPExporter(endpoint: endpoint) { Interruption.isRequested }
     exporter.headers = try OTelEnvironment().headers() + header.compactMap(OTelEnvironment.header)
     exporter.compresses = compression == .gzip
     exporter.timeout = timeout.nanoseconds
     exporter.retryTimeout = retryFor.nanoseconds
     exporter.usesProtobuf = encoding == .protobuf
+    configure(&exporter)
     // All files are read first, so that nothing is sent if one is damaged.
     let signals = only.map { [$0] } ?? OTLPFile.Signal.allCases
     let files = try signals.flatMap { signal in try directories.map { try OTLPFile(signal, of: $0) } }

@@ -91,6 +91,6 @@ struct Export: AsyncParsableCommand {
 
   @OptionGroup var export: ExportCommand
 
-  func run() async throws { try await onThread { try export.run(over: self.protocol.transport) } }
+  func run() async throws { try await onThread { try export.run(configuring: self.protocol.configure) } }
 }
 #endif

@@ -13,7 +13,8 @@ struct NodeExporter {
   /// Starts exporting, or returns nil if no OTLP receiver is configured.
   init?(_ node: LiveNode) throws {
     guard let endpoint = node.config.otlp else { return nil }
-    var exporter = OTLPExporter(endpoint: endpoint, transport: node.config.otlpProtocol.transport) { false }
+    var exporter = OTLPExporter(endpoint: endpoint) { false }
+    node.config.otlpProtocol.configure(&exporter)
     exporter.headers = try OTelEnvironment().headers()
     exporter.timeout = .seconds(2)
     exporter.retryTimeout = .seconds(1)

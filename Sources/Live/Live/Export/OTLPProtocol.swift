@@ -1,12 +1,10 @@
 #if Live
 import AsyncHTTPClient
 import FaultlineCompression
-import FaultlineLiveProtocol
 import FaultlineObservability
 import Foundation
 import GRPCCore
 import NIOCore
-import SwiftProtobuf
 import Synchronization
 
 /// An OTLP transport. The raw values match `OTEL_EXPORTER_OTLP_PROTOCOL`.
@@ -15,13 +13,12 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
   case json = "http/json"
   case grpc
 
-  /// The function that sends one export request. It blocks, so it must not run on the Swift concurrency thread
-  /// pool.
-  package var transport: OTLPExporter.Transport {
+  /// Makes an exporter use this protocol. It then blocks, so it must not run on the Swift concurrency thread pool.
+  package func configure(_ exporter: inout OTLPExporter) {
     let channel = GRPCChannel()
-    return { json, signal, exporter in
-      let body = self == .json ? json : try Self.protobuf(json, signal)
-      return try blocking {
+    exporter.usesProtobuf = self != .json
+    exporter.transport = { body, signal, exporter in
+      try blocking {
         self == .grpc ? await channel.export(body, signal, exporter) : await post(body, signal, exporter)
       }
     }
@@ -33,18 +30,16 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     var request = HTTPClientRequest(url: "\(exporter.endpoint)/v1/\(signal.rawValue)")
     request.method = .POST
     request.body = .bytes(ByteBuffer(bytes: exporter.compresses ? Gzip.compressed(body) : body))
-    request.headers = [
-      "content-type": self == .json ? "application/json" : "application/x-protobuf", "user-agent": "faultline",
-    ]
+    request.headers = ["content-type": exporter.contentType, "user-agent": "faultline"]
     if exporter.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
     for (name, value) in exporter.headers { request.headers.replaceOrAdd(name: name, value: value) }
     do {
       let response = try await Self.client.execute(request, timeout: .nanoseconds(exporter.timeout.count))
       let status = Int(response.status.code)
       let responseBody = try await response.body.collect(upTo: 4 << 20)
-      if self == .protobuf, (200..<300).contains(status) { return Self.receipt(Array(buffer: responseBody)) }
-      let text = String(decoding: responseBody.readableBytesView.filter { $0 >= 32 }, as: UTF8.self)
-      return OTLPExporter.read(status: status, retryAfter: response.headers["retry-after"].first, text)
+      // An error response may be protobuf, whose control characters must not reach the terminal.
+      let bytes = responseBody.readableBytesView.filter { (200..<300).contains(status) || $0 >= 32 }
+      return exporter.read(status: status, retryAfter: response.headers["retry-after"].first, bytes)
     } catch {
       return .failed(LiveError(error).message, isTemporary: true)
     }
@@ -70,8 +65,8 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
       let method = MethodDescriptor(
         fullyQualifiedService: "opentelemetry.proto.collector.\(service)", method: "Export")
       do {
-        return receipt(
-          try await connect(exporter).call(method, body, timeout: exporter.timeout, compresses: exporter.compresses)
+        return OTLPExporter.read(
+          protobuf: try await connect(exporter).call(method, body, timeout: exporter.timeout, compresses: exporter.compresses)
         )
       } catch {
         connection.withLock { $0.take() }?.close()
@@ -91,34 +86,6 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
         to: Address(url?.host ?? "", url?.port ?? (isSecure ? 443 : 80)), isSecure ? .tls : .plaintext, metadata)
       connection.withLock { $0 = new }
       return new
-    }
-  }
-
-  private static func receipt(_ responseBody: [UInt8]) -> OTLPExporter.Attempt {
-    guard let partial = try? Otlp_Response(serializedBytes: responseBody).partialSuccess else {
-      return .failed("the response is not protobuf; expected an OTLP response", isTemporary: false)
-    }
-    return .accepted(.init(rejected: Int(partial.rejected), message: partial.errorMessage))
-  }
-
-  /// Converts OTLP/JSON to binary protobuf. OTLP/JSON encodes IDs in hexadecimal, whereas protobuf JSON uses
-  /// base64.
-  private static func protobuf(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> [UInt8] {
-    var parts = json.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
-    let keys = ["traceId", "spanId", "parentSpanId"].map { ArraySlice($0.utf8) }
-    for index in parts.indices.dropFirst(2)
-    where parts[index - 1].elementsEqual(":".utf8) && keys.contains(parts[index - 2]) {
-      let id = UInt128(String(decoding: parts[index], as: UTF8.self), radix: 16) ?? 0
-      parts[index] = withUnsafeBytes(of: id.bigEndian) {
-        ArraySlice(Data($0.suffix(parts[index].count / 2)).base64EncodedData())
-      }
-    }
-    let type: any Message.Type = signal == .traces ? Otlp_TraceRequest.self : Otlp_MetricsRequest.self
-    do {
-      return try type.init(jsonUTF8Bytes: Array(parts.joined(separator: [UInt8(ascii: "\"")]))).serializedBytes()
-    } catch {
-      throw ObservabilityError.badInput(
-        "the \(signal.rawValue) are not in the OTLP/JSON format that runs write (\(error))")
     }
   }
 }

@@ -30,7 +30,7 @@ package struct OTLPExporter: Sendable {
     case failed(String, isTemporary: Bool, delay: Double? = nil)
   }
 
-  /// A function that makes one attempt to send a request, given as OTLP/JSON.
+  /// A function that makes one attempt to send an encoded, uncompressed request.
   package typealias Transport = @Sendable ([UInt8], OTLPFile.Signal, OTLPExporter) throws -> Attempt
 
   private static let retryableStatuses = [429, 502, 503, 504]
@@ -38,25 +38,25 @@ package struct OTLPExporter: Sendable {
   /// receive error.
   private static let retryableExits: [Int32?] = [7, 18, 28, 52, 55, 56]
 
-  private let transport: Transport
   private let isInterrupted: @Sendable () -> Bool
   package let endpoint: String
+  /// By default, requests are posted with `curl`.
+  package var transport: Transport = { try $2.post($0, $1) }
   /// Additional request headers. If a name is repeated, the last value wins.
   package var headers: Headers = []
   package var compresses = true
-  /// Whether `curl` posts protobuf instead of JSON. Some receivers accept only protobuf.
+  /// Whether requests and responses are protobuf instead of JSON. Some receivers accept only protobuf.
   package var usesProtobuf = false
   /// The timeout for a single export request, excluding retries.
   package var timeout = Nanoseconds.seconds(10)
   /// The time limit for all attempts to send one batch.
   package var retryTimeout = Nanoseconds.seconds(60)
 
-  /// Creates an exporter. If `transport` is nil, requests are sent with `curl`.
+  /// Creates an exporter.
   ///
   /// - Parameter endpoint: the URL to which `/v1/traces` and `/v1/metrics` are appended.
-  package init(endpoint: String, transport: Transport? = nil, isInterrupted: @escaping @Sendable () -> Bool) {
+  package init(endpoint: String, isInterrupted: @escaping @Sendable () -> Bool) {
     self.isInterrupted = isInterrupted
-    self.transport = transport ?? { try $2.post($0, $1) }
     self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
   }
 
@@ -66,9 +66,10 @@ package struct OTLPExporter: Sendable {
   package func send(_ json: [UInt8], _ signal: OTLPFile.Signal, warn: (String) -> Void) throws -> Receipt {
     let url = "\(endpoint)/v1/\(signal.rawValue)"
     let deadline = ContinuousClock.now + .nanoseconds(retryTimeout.count)
+    let request = usesProtobuf ? try Self.protobuf(json, signal) : json
     var backoff = 0.5
     while true {
-      switch try transport(json, signal, self) {
+      switch try transport(request, signal, self) {
       case .accepted(let receipt): return receipt
       case .failed(let reason, let isTemporary, let delay):
         let left = (deadline - .now) / .seconds(1)
@@ -87,16 +88,23 @@ package struct OTLPExporter: Sendable {
     }
   }
 
-  private func post(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> Attempt {
+  /// The media type of requests over HTTP.
+  package var contentType: String { usesProtobuf ? "application/x-protobuf" : "application/json" }
+
+  private static func protobuf(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> [UInt8] {
+    guard let request = Value(line: String(decoding: json, as: UTF8.self)) else {
+      throw ObservabilityError.badInput("the \(signal.rawValue) are not in the OTLP/JSON format that runs write")
+    }
+    return (signal == .traces ? OTLPMessage.traces : .metrics).encode(request)
+  }
+
+  private func post(_ request: [UInt8], _ signal: OTLPFile.Signal) throws -> Attempt {
     let url = "\(endpoint)/v1/\(signal.rawValue)"
-    let message = signal == .traces ? OTLPMessage.traces : .metrics
-    let plain = usesProtobuf ? message.encode(Value(line: String(decoding: json, as: UTF8.self)) ?? .null) : json
     let curl = try ExternalTool("curl", installHint: "install it to send OTLP", isInterrupted: isInterrupted)
-    let body = compresses ? Gzip.compressed(plain) : plain
+    let body = compresses ? Gzip.compressed(request) : request
     // Pass the headers in a file, because other users could see a token on the command line.
     let defaultHeaders: Headers = [
-      ("Content-Type", usesProtobuf ? "application/x-protobuf" : "application/json"),
-      ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
+      ("Content-Type", contentType), ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
     ]
     let lines = Dictionary((defaultHeaders + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
@@ -121,17 +129,29 @@ package struct OTLPExporter: Sendable {
     // Provisional responses may come first.
     let status = head.matches(of: /(?m)^HTTP\S* (\d{3})/).last.flatMap { Int($0.output.1) } ?? 0
     let retryAfter = head.firstMatch(of: /(?im)^retry-after: *(.+)/).map { String($0.output.1) }
-    let decoded = usesProtobuf && status < 300 ? OTLPMessage.response.decode(body[...])?.json : nil
-    let text = decoded ?? String(decoding: body, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
-    let attempt = Self.read(status: status, retryAfter: retryAfter, text)
+    let attempt = read(status: status, retryAfter: retryAfter, body)
     guard !usesProtobuf, [400, 415].contains(status), case .failed(let reason, _, _) = attempt else {
       return attempt
     }
     return .failed("\(reason); if the receiver does not accept JSON, use --encoding protobuf", isTemporary: false)
   }
 
-  /// Interprets an HTTP response whose body is JSON or text.
-  package static func read(status: Int, retryAfter: String?, _ body: String) -> Attempt {
+  /// Interprets an HTTP response.
+  package func read(status: Int, retryAfter: String?, _ body: [UInt8]) -> Attempt {
+    if usesProtobuf, (200..<300).contains(status) { return Self.read(protobuf: body) }
+    let text = String(decoding: body, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+    return Self.read(status: status, retryAfter: retryAfter, text)
+  }
+
+  /// Interprets the protobuf response to a request that has succeeded.
+  package static func read(protobuf body: [UInt8]) -> Attempt {
+    guard let response = OTLPMessage.response.decode(body[...]) else {
+      return .failed("the response is not protobuf; expected an OTLP response", isTemporary: false)
+    }
+    return read(status: 200, retryAfter: nil, response.json)
+  }
+
+  private static func read(status: Int, retryAfter: String?, _ body: String) -> Attempt {
     let json = (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any]
     guard (200..<300).contains(status) else {
       let message = (json?["message"] as? String ?? body).prefix(300).split(whereSeparator: \.isNewline).joined(
