@@ -94,7 +94,6 @@ nav:
           - docs/reference/search.md
           - docs/reference/hunt-strategy.md
           - docs/reference/glossary.md
-          - docs/reference/deprecations.md
       - Real programs:
           - docs/reference/machine.md
           - docs/reference/server-faults.md

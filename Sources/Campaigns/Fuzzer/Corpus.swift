@@ -64,12 +64,11 @@ package struct Corpus {
     if let timeout = feedback.timeout {
       knowledge.timeouts = knowledge.timeouts.suffix(Self.maxTimeouts) + [timeout]
     }
-    if let steps = feedback.steps {
-      for attempt in steps.attempts { knowledge.aims.add(attempt) }
-      knowledge.electionTimes = knowledge.electionTimes.suffix(Self.maxTimeouts) + steps.electionTimes
-      knowledge.valueNames.formUnion(steps.valueNames)
-      if knowledge.roleFunctions.isEmpty { knowledge.roleFunctions = steps.roleFunctions }
-    }
+    let steps = feedback.steps
+    for attempt in steps.attempts { knowledge.aims.add(attempt) }
+    knowledge.electionTimes = knowledge.electionTimes.suffix(Self.maxTimeouts) + steps.electionTimes
+    knowledge.valueNames.formUnion(steps.valueNames)
+    if knowledge.roleFunctions.isEmpty { knowledge.roleFunctions = steps.roleFunctions }
     guard let trial else { return }
     for site in feedback.sites where !site.moments.isEmpty { add(Entry(site: site, trial: trial)) }
   }

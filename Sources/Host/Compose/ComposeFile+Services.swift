@@ -63,7 +63,7 @@ extension ComposeFile {
     var server = Tree(keys, at: location)
     guard let own = field.inner("x-faultline") else { return server }
     if own.inner("ready") != nil { server = server.without("ready") }
-    server.merge(try own.value.renamingKeys(at: ["cluster", "server"]))
+    server.merge(own.value)
     return server
   }
 

@@ -96,7 +96,7 @@ struct ComposeFile {
     guard field.entries != nil else {
       throw field.mismatch(expected: "a map of scenario keys, such as `workload`")
     }
-    return try field.value.renamingKeys()
+    return field.value
   }
 
   /// Builds a scenario from the Compose services, and merges `additions` into it.

@@ -45,7 +45,7 @@ struct ComposeLoader {
   static func read(_ path: String, namedBy field: Field) throws(ScenarioError) -> Tree {
     guard CommandResolver.exists(path), !path.isDirectory else { throw field.mismatch(expected: "a Compose file") }
     let tree = try YAMLTree.read(text: SourceText.read(scenarioAt: path), file: path, isCompose: true)
-    return try tree?.renamingKeys() ?? Tree([:], at: FileLocation(file: path))
+    return tree ?? Tree([:], at: FileLocation(file: path))
   }
 
   private mutating func read(_ field: Field) throws(ScenarioError) -> Tree {

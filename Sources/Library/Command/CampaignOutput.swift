@@ -31,7 +31,7 @@ extension CampaignArguments {
     options.writesReports = !noReport
     if engine == .slurm {
       options.slurm = Slurm(
-        shards: shards ?? Self.defaultShards, sbatch: sbatch, arguments: Deprecations.currentArguments())
+        shards: shards ?? Self.defaultShards, sbatch: sbatch, arguments: Array(CommandLine.arguments.dropFirst()))
     }
     return options
   }

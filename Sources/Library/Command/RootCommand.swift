@@ -34,7 +34,7 @@ struct RootCommand: AsyncParsableCommand {
     ])
 
   static func main() async {
-    let arguments = Deprecations.currentArguments()
+    let arguments = Array(CommandLine.arguments.dropFirst())
     var command: any ParsableCommand
     do {
       let resolvedArguments = arguments.map {
@@ -48,8 +48,6 @@ struct RootCommand: AsyncParsableCommand {
       }
       exit(withError: error)
     }
-    // The parent of a hidden command has already printed the warnings.
-    if type(of: command).configuration.shouldDisplay { Deprecations.warnAboutKeys() }
     ReleaseHint.schedule(for: command)
     do {
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
@@ -69,7 +67,6 @@ struct RootCommand: AsyncParsableCommand {
       if ["digests", "reference-experiments", "raft-script", "headers", "bench"].contains(word) {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
-      if word == "coverage" { return "'coverage' was removed; use 'sweep', which counts rare events" }
       if ["test", "lab", "live"].contains(word) {
         return
           "'\(word)' is only available through the `faultline` script in a source checkout"

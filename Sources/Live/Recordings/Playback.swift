@@ -144,7 +144,7 @@ package struct Playback {
       // The command of a policy is parsed, but never run.
       TrustBoundary.current.trust(source: location.file)
       return try RaftSettings.keys(header.nodes).read(
-        Field(name: "raft", keyLocation: location, value: tree.renamingKeys(at: ["cluster", "raft"])))
+        Field(name: "raft", keyLocation: location, value: tree))
     }
     if let healing = section.healing {
       guard let prepared = header.layout?.prepare(healing, nodes: header.nodes) else {

@@ -55,7 +55,7 @@ extension ScenarioReader {
   }
 
   private static func variations(_ field: Field) throws(ScenarioError) -> [Variation] {
-    guard case .map(let entries) = try field.value.renamingKeys().content, !entries.isEmpty else {
+    guard case .map(let entries) = field.value.content, !entries.isEmpty else {
       throw field.mismatch(expected: "a map of keys and lists, such as {cluster.nodes: [3, 5, 7]}")
     }
     var variations: [Variation] = []
@@ -67,9 +67,7 @@ extension ScenarioReader {
           at: entry.location, "\(field.name): \(quoted(entry.key)) cannot be varied in a sweep")
       }
       let alternatives = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
-      let trees = try alternatives.oneOrMore("at least one alternative").map { field throws(ScenarioError) in
-        try Tree.Entry(key: entry.key, location: entry.location, value: field.value).renamingKeys().value
-      }
+      let trees = try alternatives.oneOrMore("at least one alternative").map(\.value)
       guard case .list = entry.value.content else {
         throw alternatives.mismatch(expected: "a list of alternatives, such as [3, 5, 7]")
       }

@@ -64,7 +64,7 @@ package enum ScenarioReader {
     checked text: String, file: String, _ settings: [(key: String, value: String)], _ onPoint: (Scenario) -> Void,
     _ guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
-    guard var tree = try YAMLTree.read(text: text, file: file)?.renamingKeys() else {
+    guard var tree = try YAMLTree.read(text: text, file: file) else {
       throw ScenarioError(
         at: FileLocation(file: file), "the file is empty; expected a scenario, which begins with 'faultline: 1'")
     }

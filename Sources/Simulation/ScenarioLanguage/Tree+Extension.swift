@@ -15,7 +15,7 @@ extension Tree {
     }
     let text: String
     do { text = try SourceText.read(scenarioAt: path) } catch { throw field.error("\(error)") }
-    var base = try YAMLTree.read(text: text, file: path)?.renamingKeys()
+    var base = try YAMLTree.read(text: text, file: path)
     // A Compose file is untrusted however it is referenced, so its keys are never inherited.
     if base?.isCompose == true {
       guard whole.inner("compose") == nil else {

@@ -16,8 +16,7 @@ extension Tree {
     let tree =
       try YAMLTree.read(text: text, file: file, indent: width)
       ?? Tree(location: location, content: .text("", plain: true))
-    let entry = try Entry(key: path, location: FileLocation(file: file), value: tree).renamingKeys()
-    try set(entry.key, at: entry.location, to: entry.value)
+    try set(path, at: FileLocation(file: file), to: tree)
   }
 
   /// Replaces or adds the values at one or more dotted key paths.

@@ -18,9 +18,8 @@ import FaultlineIncludedPrograms
   static func main() async {
     Version.commit = String(cString: faultline_commit())
     IncludedPrograms.add()
-    Deprecations.warnAboutKeys()
     do {
-      var command = try await asyncParseAsRoot(Deprecations.currentArguments())
+      var command = try await asyncParseAsRoot(nil)
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       exit(withError: ExitCode.reporting(error) ?? error)

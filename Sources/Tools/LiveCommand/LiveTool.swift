@@ -31,7 +31,6 @@ struct LiveTool: AsyncParsableCommand {
     prepareProcess()
     IncludedPrograms.add()
     guard getenv(Simulate.variable) == nil else { return await FaultlineTool.main() }
-    Deprecations.warnAboutKeys()
     do {
       var command = try await asyncParseAsRoot(nil)
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }

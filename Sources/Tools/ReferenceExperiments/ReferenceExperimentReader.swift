@@ -32,7 +32,7 @@ package enum ReferenceExperimentReader {
       return try ofScenario(ScenarioReader.read(path: path, settings: settings), path, settings)
     }
     let fields = try FieldReader(
-      tree.renamingKeys(at: ["experiment"]), name: "", keys: top, whole: "the reference experiment")
+      tree, name: "", keys: top, whole: "the reference experiment")
     _ = try fields.required("reference_experiment").integer(in: 1...1)
     let shared =
       try fields.optional("gate").map { field throws(ScenarioError) in try ReferenceExperiment.Gate.keys.read(field)

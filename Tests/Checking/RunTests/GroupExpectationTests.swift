@@ -24,7 +24,7 @@ struct GroupExpectationTests {
       name: group
       duration: 16s
       heal_at: 14s
-      cluster: {\(cluster), raft: {voters: [n1, n2, n3], begin: {leader: n1}, \(raft)}}
+      cluster: {\(cluster), raft: {voters: [n1, n2, n3], initial_state: {leader: n1}, \(raft)}}
       workload: {clients: 2, \(pacing)}
       faults: [\(faults)]
       expect: [\(expect)]

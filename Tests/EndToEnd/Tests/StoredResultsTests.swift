@@ -84,7 +84,7 @@ struct StoredResultsTests {
 
   @Test(
     "A command aborts if the program changes while it runs",
-    arguments: ["hunt --for 30s", "sweep --seeds 1..99999 --budget 30s"])
+    arguments: ["hunt --for 30s", "sweep --seeds 1..99999 --for 30s"])
   func concurrentChange(command: String) throws {
     let workspace = try server(". /scenario/good")
     let editor = "while sleep 0.1; do echo >>good; done & trap \"kill $!\" EXIT"

@@ -240,7 +240,7 @@ struct SweepTests {
         """
       try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(directory)/grid.yaml"))
       let result = try Tool.run(
-        ["-c", "ulimit -t 30; exec \"$F\" sweep grid.yaml --budget 1ms --out a"], in: directory,
+        ["-c", "ulimit -t 30; exec \"$F\" sweep grid.yaml --for 1ms --out a"], in: directory,
         environment: ["F": Tool.path], program: "/bin/sh")
       // The exit code is 2 if the budget is exhausted before the first run finishes.
       #expect([0, 2].contains(result.status), "\(result)")

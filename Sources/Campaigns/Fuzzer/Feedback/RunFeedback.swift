@@ -20,9 +20,8 @@ package struct RunFeedback: Codable, Sendable {
   let timeout: CodableDuration?
   /// The behaviors that no earlier run at this sweep point showed.
   package fileprivate(set) var behaviors: [UInt64] = []
-  @StoredSites var sites: [Site]
-  /// Nil in the records of earlier versions.
-  var steps: StepFeedback?
+  var sites: [Site]
+  var steps: StepFeedback
 
   /// Whether the run belongs in the corpus, because it has sites to explore.
   package var hasSites: Bool { sites.contains { !$0.moments.isEmpty } }

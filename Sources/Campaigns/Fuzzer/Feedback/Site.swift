@@ -41,25 +41,6 @@ struct Site: Codable, Sendable {
   var priority: Double
 }
 
-/// Sites that are decoded without those of signals that only an earlier version had, so that a hunt can continue from
-/// that version's results.
-@propertyWrapper
-struct StoredSites: Codable, Sendable {
-  private struct Element: Decodable {
-    let site: Site?
-
-    init(from decoder: any Decoder) { site = try? Site(from: decoder) }
-  }
-
-  var wrappedValue: [Site]
-
-  init(wrappedValue: [Site]) { self.wrappedValue = wrappedValue }
-
-  init(from decoder: any Decoder) throws { wrappedValue = try [Element](from: decoder).compactMap(\.site) }
-
-  func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
-}
-
 extension Site.Kind {
   var defaultPriority: Double {
     switch self {

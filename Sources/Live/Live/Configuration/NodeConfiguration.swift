@@ -134,7 +134,7 @@ package struct NodeConfiguration: Sendable {
         "the file is empty; expected a configuration as written by 'faultline-live init'")
     }
     return try FieldReader(
-      tree.renamingKeys(at: ["cluster"]), name: "", keys: keys.names, whole: "the configuration")
+      tree, name: "", keys: keys.names, whole: "the configuration")
   }
 }
 

@@ -66,7 +66,8 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
         fullyQualifiedService: "opentelemetry.proto.collector.\(service)", method: "Export")
       do {
         return OTLPExporter.read(
-          protobuf: try await connect(exporter).call(method, body, timeout: exporter.timeout, compresses: exporter.compresses)
+          protobuf: try await connect(exporter).call(
+            method, body, timeout: exporter.timeout, compresses: exporter.compresses)
         )
       } catch {
         connection.withLock { $0.take() }?.close()
