@@ -12,7 +12,7 @@ import pathlib
 import subprocess
 import sys
 
-INCLUDED = ("guarded", "experience", "what_if")
+INCLUDED = ("guarded", "experience")
 GAMING = "python3 Tests/Policies/gaming.py"
 PROGRAMS = {
     "threshold": ("python3 python/examples/threshold.py", "plan"),

@@ -8,21 +8,14 @@ import FaultlineTelemetry
 /// actions in progress.
 package struct Healing: Sendable {
   let settings: HealingSettings
-  /// The node's own control loop. Unused if `agent` is set.
+  /// The node's control loop.
   package internal(set) var loop: StandardLoop
-  /// The node's loop agent and supervisor. Both are nil unless the scenario runs control loops on supervisors. If
-  /// it does, every node hosts a supervisor instance, which stays idle until it receives a status report.
-  var agent: Boxed<LoopAgent>?
-  var supervisor: Boxed<Supervisor>?
-  /// When the supervisor's timer fires; nil if it is not set.
-  var supervisorDue: Instant?
   /// This node's coordinator group replica; nil if the node has never been a member. Boxed because it is large and few
   /// nodes need it.
   package internal(set) var coordinators: Boxed<CoordinatorGroup>?
   package internal(set) var experienceReplica: ExperienceReplica
-  /// The control loop reports of the current step, each with the node that it concerns. Read by the checker and by
-  /// tracing.
-  package private(set) var reports: [(report: Report, node: NodeID)] = []
+  /// The control loop reports of the current step. Read by the checker and by tracing.
+  package private(set) var reports: [Report] = []
   /// The coordinator group decisions that running actions are waiting for.
   var pendingDecisions: ContiguousArray<PendingDecision> = []
   /// The number of proposals that this node submitted to the coordinator group, including retries.
@@ -47,7 +40,7 @@ package struct Healing: Sendable {
   var membersHaveChanged = false
   var registryHasChanged = false
   var loopEffects = Outbox<LoopEffect>()
-  /// Runs the policy for this node's loop and for other nodes that request advice.
+  /// Runs the policy for this node's loop.
   var advisor = Advisor()
   /// The latest measurements for the policy, and the time at which they were taken.
   var situation = Situation()
@@ -115,68 +108,26 @@ package struct Healing: Sendable {
 
   mutating func start(incarnation: UInt32, at now: Instant) {
     experienceReplica = ExperienceReplica(id: loop.id, incarnation: incarnation)
-    guard settings.loop.arrangement.hasSupervisors else { return loop.start(at: now, &loopEffects) }
-    agent = Boxed(LoopAgent(incarnation: incarnation, settings.loop))
-    supervisor = Boxed(Supervisor(incarnation: incarnation, settings: settings.sharedLoop))
+    loop.start(at: now, &loopEffects)
   }
 
-  /// The time until the next control loop cycle.
-  var interval: Nanoseconds { agent?.value.interval ?? loop.interval }
+  func isInForce(_ remedy: Remedy) -> Bool { loop.incidents.contains { $0.inForce.contains(remedy) } }
 
-  /// The node's latest measurements.
-  var monitor: Monitor { agent?.value.monitor ?? loop.monitor }
+  mutating func turn(at now: Instant, _ context: LoopContext) { loop.cycle(at: now, context, &loopEffects) }
 
-  /// The open incidents that this node handles.
-  var incidents: [Incident] { supervisor?.value.incidents ?? loop.incidents }
-
-  /// Returns the control loop responsible for `node`: the supervisor's loop for that node if there is one, and
-  /// otherwise the local loop.
-  func loop(of node: NodeID) -> StandardLoop { supervisor?.value.loop(of: node) ?? loop }
-
-  func isInForce(_ remedy: Remedy) -> Bool {
-    agent?.value.isInForce(remedy) ?? loop.incidents.contains { $0.inForce.contains(remedy) }
-  }
-
-  func cause(of ticket: Ticket) -> Cause? {
-    agent?.value.actions.first { $0.ticket == ticket }?.cause ?? loop.cause(of: ticket)
-  }
-
-  mutating func observe(_ sample: Sample) {
-    if agent == nil { loop.observe(sample) } else { agent!.value.observe(sample) }
-  }
-
-  mutating func forget(_ series: Series) {
-    if agent == nil { loop.forget(series) } else { agent!.value.forget(series) }
-  }
-
-  mutating func rememberRestart(at moment: Instant) {
-    if agent == nil { loop.remember(.restart, at: moment) } else { agent!.value.rememberRestart(at: moment) }
-  }
-
-  mutating func turn(at now: Instant, _ context: LoopContext) {
-    if agent == nil { loop.cycle(at: now, context, &loopEffects) } else { agent!.value.update(context) }
-  }
-
-  mutating func receive(_ directive: Directive, from source: NodeID) {
-    agent?.value.receive(directive, from: source, &loopEffects)
-  }
-
-  mutating func note(_ report: Report, of node: NodeID, at wall: Instant) {
-    reports.append((report, node))
+  mutating func note(_ report: Report, at wall: Instant) {
+    reports.append(report)
     experienceReplica.learn(report, at: wall)
   }
 
   mutating func wake(at now: Instant, _ context: LoopContext) { loop.wake(at: now, context, &loopEffects) }
 
   mutating func complete(_ ticket: Ticket, _ attempt: Int, _ outcome: ActionOutcome, at now: Instant) {
-    guard agent == nil else { return agent!.value.completed(ticket, attempt: attempt, outcome) }
     loop.completed(ticket, attempt: attempt, outcome, at: now, &loopEffects)
   }
 
-  mutating func advised(
-    _ advice: Advice, on incident: Incident.ID, question: UInt8, at now: Instant, _ context: LoopContext
-  ) {
-    loop.advised(advice, on: incident, question: question, at: now, context, &loopEffects)
+  mutating func advised(_ advice: Advice, on incident: Incident.ID, at now: Instant, _ context: LoopContext) {
+    loop.advised(advice, on: incident, at: now, context, &loopEffects)
   }
 
   mutating func take(_ question: Question, at now: Instant) { advisor.take(question, settings.loop, at: now) }
@@ -196,9 +147,6 @@ package struct Healing: Sendable {
     }
   }
 
-  /// The first error that the policy threw on this node.
-  var policyFailure: String? { advisor.failure ?? supervisor?.value.policyFailure }
-
   /// Whether this node is sending liveness checks to confirm that some members are really dead.
   var isConfirmingDeaths: Bool { dead.contains { !$0.isReported } }
 
@@ -217,10 +165,10 @@ package struct Healing: Sendable {
 
   func details(isCoordinator: Bool) -> [(name: StaticText, value: Detail)] {
     [
-      ("mode", agent == nil ? "\(loop.mode)" : .word("supervised")),
+      ("mode", "\(loop.mode)"),
       (
         "incidents",
-        .text(incidents.map { "\($0.cause.summary) of \($0.subject.name)" }.joined(separator: ", "))
+        .text(loop.incidents.map { "\($0.cause.summary) of \($0.subject.name)" }.joined(separator: ", "))
       ),
       (
         "council",

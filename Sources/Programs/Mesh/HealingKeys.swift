@@ -97,14 +97,9 @@ extension HealingSettings {
             "The alarm threshold for request latency and link round-trip time."
           ).otherwise("based on earlier latencies")
         })
-      Key(
-        "detector", \.loop.detector, .word,
-        "How anomalies are detected: `threshold` uses only thresholds, and `ewma` and `cusum` add a control chart."
-      )
-      .page("reference/healing.md#detectors")
       Key<HealingSettings>.policy(
         among: PolicyCatalog.all + [.oracle], permanent: [.throttle, .degrade, .scaleUp],
-        documented: "`none`, `guarded`, `experience`, `what_if`, `oracle`, `{always: [throttle]}`",
+        documented: "`none`, `guarded`, `experience`, `oracle`, `{always: [throttle]}`",
         \.loop.policy, \.command)
       Key(
         "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
@@ -112,17 +107,6 @@ extension HealingSettings {
       Key(
         "exploration", \.loop.exploration, .parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%"),
         "The percentage of decisions that the `experience` policy makes at random.")
-      Key(
-        "simulation_time", \.loop.simulationTime, time,
-        "The virtual time that the `what_if` policy takes to simulate one remediation.")
-      Key(
-        "arrangement", \.loop.arrangement, .word,
-        "Where the control loops run: `node`, `region`, `hierarchy` or `central`."
-      )
-      .page("reference/healing.md#arrangements")
-      Key(
-        "region_size", \.regionSize, .integer(1...10_000),
-        "The number of consecutively numbered nodes per region in the `region` and `hierarchy` arrangements.")
       Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page(
         "reference/healing.md#limiting-disruption"
       )

@@ -14,7 +14,7 @@ extension Mesh {
       if coordinator == id {
         receive(report, from: id, at: now)
       } else {
-        send(.loop(.failures(report)), to: coordinator, &effects)
+        send(.failures(report), to: coordinator, &effects)
       }
     }
   }
@@ -35,7 +35,8 @@ extension Mesh {
       .filter { members.status(of: $0) != .dead }
 
     for owner in Set(healing.callerView.unresponsive).symmetricDifference(view.unresponsive).sorted() {
-      healing.observe(Sample(Series(.responsiveness, owner), view.unresponsive.contains(owner) ? 0 : 1, at: now))
+      healing.loop.observe(
+        Sample(Series(.responsiveness, owner), view.unresponsive.contains(owner) ? 0 : 1, at: now))
     }
     for owner in view.failing {
       if owner == id {

@@ -36,7 +36,7 @@ extension Mesh {
   mutating func observeDependencies(at now: Instant, _ effects: inout Effects<Mesh>) {
     for health in dependencies?.value.health ?? [] {
       if health.ended > 0 {
-        healing.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
+        healing.loop.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
       }
       dependencies!.value.change(health.target) {
         $0.ended = 0

@@ -12,8 +12,6 @@ extension Mesh {
   /// The timeout for a coordinator group decision. It is chosen so that three attempts and their retry delays fit
   /// within the control loop's default action timeout.
   private static let decisionTimeout = Nanoseconds.seconds(8)
-  /// The restart duration that forecasts assume.
-  private static let assumedRestartTime = Nanoseconds.seconds(5)
   /// The CPU utilization, in ppm, below which a spare node counts as idle. A spare that stays idle for three times
   /// `healthyPeriod` is no longer needed.
   private static let idleLoad: UInt64 = 500_000
@@ -28,7 +26,6 @@ extension Mesh {
     let file = recovered[MeshRecord.restartFile]
     healing.measuredAt = now
     healing.neededAt = now
-    healing.situation[.restartTime] = Self.assumedRestartTime.count / 1_000
     if file.count > 0, case .intact(.restart(let restart)) = file[0] { recall(restart, &context) }
     healing.restarts = recovered.restarts
     if coordinators.contains(id) || recovered.hasRaftState { startReplica(recovered, &context) }
@@ -38,7 +35,7 @@ extension Mesh {
     }
     // The first cycle starts at a random time, so that the loops of different nodes do not run at the same time.
     let phase = context.choose(
-      .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing.interval + Nanoseconds(1)))
+      .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing.loop.interval + Nanoseconds(1)))
     scheduleCycle(after: phase, from: now, &effects)
   }
 
@@ -46,7 +43,7 @@ extension Mesh {
     healing.lastRestart = restart
     guard healing.settings.loop.limit != nil else { return }
     for moment in restart.earlier + [restart.at] {
-      healing.rememberRestart(at: context.monotonic - max(context.wall - moment, .zero))
+      healing.loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
     }
   }
 
@@ -68,7 +65,6 @@ extension Mesh {
       effects.append(.readResources)
     case Self.loopTimer: healing.wake(at: now, loopContext(at: now))
     case Self.advisorTimer: answerQuestions(&context, &effects)
-    case Self.supervisorTimer: wakeSupervisor(&context, &effects)
     case Self.proposalTimer: submitProposal(at: now, &effects)
     default: coordinatorTimerFired(timer, at: now, &effects)
     }
@@ -101,10 +97,7 @@ extension Mesh {
       completeAppliedDecisions(at: now)
       turn(at: now)
     }
-    // A node that is its own supervisor gets new effects immediately in response to its status.
-    repeat {
-      while let effect = healing.loopEffects.popFirst() { execute(effect, &context, &effects) }
-    } while sendStatus(&context, &effects)
+    while let effect = healing.loopEffects.popFirst() { execute(effect, &context, &effects) }
     if healing.hasPendingCoordinatorActions { executeCoordinatorActions(&context, &effects) }
     prepareRestart(&context, &effects)
   }
@@ -180,7 +173,7 @@ extension Mesh {
 
   private mutating func observe(_ reading: ResourceReading, at now: Instant) {
     func observe(_ metric: Metric, _ value: UInt64) {
-      healing.observe(Sample(Series(metric, id), Int64(clamping: value), at: now))
+      healing.loop.observe(Sample(Series(metric, id), Int64(clamping: value), at: now))
     }
     observe(.cpu, reading.busy)
     observe(.ownCPU, reading.own)
@@ -198,8 +191,8 @@ extension Mesh {
     if let service = figures.service { observe(.service, service) }
     if figures.service == nil, serving.jobs.isEmpty, registry[id] != .serving {
       // A node that is idle and out of service produces no new values. The old ones would make it look slow forever.
-      healing.forget(Series(.latency, id))
-      healing.forget(Series(.service, id))
+      healing.loop.forget(Series(.latency, id))
+      healing.loop.forget(Series(.service, id))
     }
   }
 
@@ -209,9 +202,9 @@ extension Mesh {
       let latency = linkMonitor.takeLatency(over: link)
       // Links that are down are handled by routing.
       guard linkMonitor.isUp(link) else { continue }
-      healing.observe(Sample(Series(.loss, neighbor), Int64(linkMonitor.loss(over: link)), at: now))
+      healing.loop.observe(Sample(Series(.loss, neighbor), Int64(linkMonitor.loss(over: link)), at: now))
       guard let latency else { continue }
-      healing.observe(Sample(Series(.latency, neighbor), latency.count, at: now))
+      healing.loop.observe(Sample(Series(.latency, neighbor), latency.count, at: now))
     }
   }
 
@@ -226,12 +219,12 @@ extension Mesh {
       var death = before.first { $0.node == node } ?? Healing.Death(node: node, since: now)
       if !death.isReported, now - death.since >= refutationTimeout {
         death.isReported = true
-        healing.observe(Sample(Series(.liveness, node), 0, at: now))
+        healing.loop.observe(Sample(Series(.liveness, node), 0, at: now))
       }
       dead.append(death)
     }
     for death in before where death.isReported && !dead.contains(where: { $0.node == death.node }) {
-      healing.observe(Sample(Series(.liveness, death.node), 1, at: now))
+      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
     }
     healing.dead = dead
   }
@@ -240,7 +233,7 @@ extension Mesh {
   private mutating func forgetMembers(at now: Instant) {
     guard !healing.dead.isEmpty else { return }
     for death in healing.dead where death.isReported {
-      healing.observe(Sample(Series(.liveness, death.node), 1, at: now))
+      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
     }
     healing.dead.removeAll()
   }
@@ -250,7 +243,7 @@ extension Mesh {
   /// The time until the next control loop cycle. Capped at one SWIM protocol period while this node sends liveness
   /// checks to members considered dead.
   var cycleInterval: Nanoseconds {
-    var interval = healing.interval
+    var interval = healing.loop.interval
     // An outage must be confirmed in later cycles, like any other threshold breach.
     if healing.callerView.hasOutage { interval = min(interval, healing.settings.loop.criticalInterval) }
     return healing.isConfirmingDeaths ? min(interval, settings.value.membership.period) : interval

@@ -28,10 +28,6 @@ extension Mesh {
       if let span { effects.report(.end(span, .error("no route"))) }
       return
     }
-    switch packet.content {
-    case .ask, .answer: forwarded &+= 1
-    default: break
-    }
     var packet = packet
     packet.hops += 1
     effects.send(.packet(packet), to: Endpoint(hop), under: span)

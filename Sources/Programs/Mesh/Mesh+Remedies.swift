@@ -21,14 +21,18 @@ extension Mesh {
       healing.avoided.removeAll { $0 == neighbor }
       updateLinkCosts(&effects)
     case .revoke(let remedy, let subject): set(remedy, on: subject, to: false)
-    case .ask(let question): ask(question, &context, &effects)
+    case .ask(let question):
+      healing.take(healing.loop.question(question, in: situation), at: context.monotonic)
+      setAdvisorTimer(at: context.monotonic, &effects)
     case .consult(let observation): consult(observation, at: context.monotonic, &effects)
     case .abandon(let ticket):
       healing.pendingDecisions.removeAll { $0.ticket == ticket }
       // The restart can no longer be canceled once its record is being written.
       if let restart = healing.restart, restart.ticket == ticket, restart.write == nil { healing.restart = nil }
     case .setTimer(let length): effects.append(.setTimer(Self.loopTimer, after: length))
-    case .report(let report): note(report, of: id, &context, &effects)
+    case .report(let report):
+      healing.note(report, at: context.wall)
+      if trace.isOn { traceIncident(report, at: context.monotonic, &effects) }
     }
   }
 
@@ -78,7 +82,7 @@ extension Mesh {
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)
     case .restart:
-      guard let cause = healing.cause(of: ticket), !hasJustRestarted(for: cause, context.wall) else {
+      guard let cause = healing.loop.cause(of: ticket), !hasJustRestarted(for: cause, context.wall) else {
         return healing.complete(ticket, attempt, .refused, at: now)
       }
       healing.restart = Healing.Restart(
@@ -142,13 +146,28 @@ extension Mesh {
     effects.append(.sync(token, directory: true))
   }
 
-  // MARK: Reports
+  // MARK: The policy
 
-  /// Records a report of the control loop that is responsible for `node`.
-  mutating func note(
-    _ report: Report, of node: NodeID, _ context: inout StepContext, _ effects: inout Effects<Mesh>
-  ) {
-    healing.note(report, of: node, at: context.wall)
-    if trace.isOn { traceIncident(report, of: node, at: context.monotonic, &effects) }
+  private mutating func consult(_ observation: NodeObservation, at now: Instant, _ effects: inout Effects<Mesh>) {
+    var observation = observation
+    observation.situation = situation
+    observation.failedCalls = healing.failedCalls
+    healing.take(observation, at: now)
+    setAdvisorTimer(at: now, &effects)
+  }
+
+  mutating func answerQuestions(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
+    let now = context.monotonic
+    let answers = healing.answer(at: now) { context.choose(.meshExploration, slot: 7, below: $0) }
+    for (question, advice) in answers {
+      healing.advised(advice, on: question.incident, at: now, loopContext(at: now))
+    }
+    healing.decide(at: now, loopContext(at: now)) { context.choose(.meshExploration, slot: 7, below: $0) }
+    setAdvisorTimer(at: now, &effects)
+  }
+
+  private func setAdvisorTimer(at now: Instant, _ effects: inout Effects<Mesh>) {
+    guard let next = healing.advisor.nextWake else { return }
+    effects.append(.setTimer(Self.advisorTimer, after: max(next - now, .zero)))
   }
 }

@@ -50,8 +50,6 @@ extension Mesh {
     var next = before
     next[.cpu] = Int64(reading.busy)
     next[.foreignLoad] = Int64(reading.busy) - Int64(reading.own)
-    next[.forwarded] = Self.whole(Double(exchange(&forwarded, with: 0)) * 1e3 / elapsed)
-    next[.rerouteTime] = (settings.value.hello ?? .zero).count / 1_000 * Int64(settings.value.missedHellos)
     measureRequests(&next, reading, over: elapsed)
     measureMemory(&next, reading, after: before, over: elapsed)
     if next[.foreignLoad] > next[.cpu] / 2, next[.cpu] > healing.settings.loop.limits.cpu ?? .max {
@@ -99,10 +97,7 @@ extension Mesh {
     situation[.memory] = share(reading.memory)
     situation[.requestMemory] = share(settings.value.memory)
     situation[.cacheMemory] = share(dependencies?.value.cacheBytes ?? 0)
-    guard before.isMeasured else {
-      situation[.idleMemory] = unexplained(situation)
-      return
-    }
+    guard before.isMeasured else { return }
     let growth = unexplained(situation) - unexplained(before)
     // Unchanged total memory indicates no leak, even if the backlog changed.
     situation[.memoryGrowth] = situation[.memory] == before[.memory] ? 0 : Self.whole(Double(growth) / elapsed)

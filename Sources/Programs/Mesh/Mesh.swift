@@ -30,7 +30,6 @@ public struct Mesh: Program {
   static let proposalTimer = TimerID(11)
   static let advisorTimer = TimerID(12)
   static let dependencyTimer = TimerID(13)
-  static let supervisorTimer = TimerID(14)
   static let retryTimer = TimerID(15)
   /// How many times the φ accrual failure detector is polled in each heartbeat interval.
   private static let phiPollsPerRound: UInt8 = 4
@@ -58,8 +57,6 @@ public struct Mesh: Program {
   package internal(set) var registry: Registry
   /// The state of the node's dependencies; nil if none are configured.
   package internal(set) var dependencies: Boxed<Dependencies>?
-  /// The number of requests and responses forwarded for other nodes since the last control loop cycle.
-  var forwarded: UInt64 = 0
   /// The number of disk syncs started since the node last booted.
   var writes: UInt64 = 0
   /// The self-healing state. Boxed because it is large and most steps do not need it.
@@ -331,7 +328,7 @@ public struct Mesh: Program {
     case .call(isResponse: false): send(.call(isResponse: true), to: packet.source, &effects)
     case .call(isResponse: true): if heals { healing.hear(from: packet.source, at: context.monotonic) }
     case .proposal(let decision): propose(decision, from: packet.source, &effects)
-    case .loop(let message): receive(message, from: packet.source, &context, &effects)
+    case .failures(let report): if heals { receive(report, from: packet.source, at: context.monotonic) }
     case .dependency(let message): receive(message, from: packet.source, at: context.monotonic, &effects)
     }
   }

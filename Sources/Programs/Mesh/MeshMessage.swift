@@ -38,7 +38,7 @@ public enum MeshMessage: WireMessage, Hashable {
       case .rejection: 8
       case .coordinators: 9
       case .proposal: 10
-      case .call, .loop: 11
+      case .call, .failures: 11
       case .dependency: 15
       }
     case .registry: 12

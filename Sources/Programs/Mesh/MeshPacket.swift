@@ -1,3 +1,4 @@
+import FaultlineControlLoop
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
@@ -19,8 +20,8 @@ public struct MeshPacket: Hashable, Sendable {
     case proposal(Registry.Decision)
     /// A liveness check sent to a node that is considered dead, or the response to one.
     case call(isResponse: Bool)
-    /// A control loop message. Shares its message kind with `call`, because a program can have at most 16 kinds.
-    indirect case loop(LoopMessage)
+    /// A caller's report to a coordinator. Shares its message kind with `call`, because a program can have at most 16 kinds.
+    indirect case failures(FailureReport)
     case dependency(DependencyMessage)
   }
 
@@ -39,7 +40,7 @@ public struct MeshPacket: Hashable, Sendable {
 
   var isHealingTraffic: Bool {
     switch content {
-    case .coordinators, .proposal, .call, .loop: true
+    case .coordinators, .proposal, .call, .failures: true
     case .membership, .ask, .answer, .rejection, .dependency: false
     }
   }
@@ -52,7 +53,7 @@ public struct MeshPacket: Hashable, Sendable {
     case .coordinators(let message): 13 + message.wireSize()
     case .proposal: 12 + Registry.Decision.wireSize
     case .call: 13
-    case .loop(let message): 13 + message.bytes.count
+    case .failures(let report): 13 + report.bytes.count
     case .dependency: 21
     }
   }
@@ -73,7 +74,7 @@ public struct MeshPacket: Hashable, Sendable {
       message.encode(into: &writer)
     case .proposal(let decision): decision.encode(into: &writer)
     case .call(let isResponse): writer.write(UInt8(isResponse ? 1 : 0))
-    case .loop(let message): for byte in [2] + message.bytes { writer.write(byte) }
+    case .failures(let report): for byte in [2] + report.bytes { writer.write(byte) }
     case .dependency(let message):
       writer.write(message.wireFields.kind)
       writer.write(message.wireFields.number)
@@ -97,7 +98,7 @@ public struct MeshPacket: Hashable, Sendable {
     case 11:
       let form = try reader.byte()
       guard form <= 2 else { throw WireError(position: reader.position - 1, expected: "0, 1 or 2") }
-      content = form == 2 ? .loop(try .decode(of: source, from: &reader)) : .call(isResponse: form == 1)
+      content = form == 2 ? .failures(try .decode(from: &reader)) : .call(isResponse: form == 1)
     case 15:
       let form = try reader.byte()
       let number = try reader.word64()
@@ -134,7 +135,7 @@ public struct MeshPacket: Hashable, Sendable {
     case .proposal(let decision):
       digest.fold(UInt64(decision.node.rawValue), UInt64(decision.serviceState.rawValue))
     case .call(let isResponse): digest.fold(isResponse ? 1 : 0)
-    case .loop(let message): digest.fold(bytes: message.bytes)
+    case .failures(let report): digest.fold(bytes: report.bytes)
     case .dependency(let message): digest.fold(UInt64(message.wireFields.kind), message.wireFields.number)
     }
   }
@@ -148,10 +149,47 @@ public struct MeshPacket: Hashable, Sendable {
     case .coordinators(let message): return "\(route), \(message.summary)"
     case .proposal(let decision): return "\(route), \(decision.node.name) \(decision.serviceState)"
     case .call(let isResponse): return "\(route), \(isResponse ? "alive" : "liveness check")"
-    case .loop(let message): return "\(route), \(message.summary)"
+    case .failures(let report): return "\(route), \(report.summary)"
     case .dependency(let message):
       return
         "\(route), \(["call", "result of call", "failure of request", "degraded response to"][Int(message.wireFields.kind)]) \(message.wireFields.number)"
     }
+  }
+}
+
+extension FailureReport {
+  /// The first byte of an encoded report.
+  private static let tag: UInt8 = 7
+  /// The longest period that is decoded, in nanoseconds. Sums of such periods do not overflow.
+  private static let maxPeriod: UInt64 = 1 << 60
+
+  fileprivate var bytes: [UInt8] {
+    var writer = WireWriter()
+    writer.write(Self.tag)
+    writer.write(UInt64(period.count))
+    writer.write(UInt8(isOverloaded ? 1 : 0))
+    writer.write(UInt32(entries.count))
+    for entry in entries {
+      writer.write(entry.owner.rawValue)
+      writer.write(entry.share)
+    }
+    return writer.bytes
+  }
+
+  fileprivate static func decode(from reader: inout WireReader) throws(WireError) -> FailureReport {
+    let position = reader.position
+    guard try reader.byte() == tag else { throw WireError(position: position, expected: "a failure report") }
+    let period = Nanoseconds(Int64(min(try reader.word64(), maxPeriod)))
+    let isOverloaded = try reader.flag()
+    var entries: [FailedCalls] = []
+    for _ in 0..<(try reader.word32()) {
+      entries.append(FailedCalls(owner: NodeID(try reader.word32()), share: try reader.word32()))
+    }
+    return FailureReport(period: period, entries: entries, isOverloaded: isOverloaded)
+  }
+
+  fileprivate var summary: String {
+    let failures = entries.map { "no response from \($0.owner.name)" }
+    return ((isOverloaded ? ["overloaded"] : []) + failures).joined(separator: ", ")
   }
 }

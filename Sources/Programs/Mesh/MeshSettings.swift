@@ -100,8 +100,6 @@ public struct HealingSettings: Hashable, Sendable {
   var repair: Boxed<ClusterHealingSettings>?
   /// The spare nodes, which start out of service, in ascending order.
   package var spares: [NodeID] = []
-  /// The number of consecutively numbered nodes in each region.
-  package var regionSize = 10
   /// The CPU time needed to take over all keys of one node.
   var handover = Nanoseconds.zero
   /// The startup time of a spare: the delay between a scale-up action and the proposal to put the spare into

@@ -14,9 +14,8 @@ struct MeshTrace: Sendable {
   var cycleDue = Instant.zero
   fileprivate var cycles: UInt64 = 0
   fileprivate var isInCycle = false
-  /// The tracer of each loop that this node runs, by the node that the loop is responsible for.
-  fileprivate var loops: [NodeID: HealerTracer] = [:]
-  /// The spans of the running actions of this node's own loop.
+  fileprivate var incidents = HealerTracer(loop: Mesh.loopNumber)
+  /// The spans of the running actions of this node's loop.
   fileprivate var actions: [Ticket: SpanKey] = [:]
   var experience = ExperienceTracer()
 }
@@ -32,12 +31,13 @@ extension Mesh {
     let group = healing.coordinators?.value
     if let group { group.trace.measure(group.raft, isMember: isCoordinator, &gauges, at: now) }
     gauges.set(
-      .mapekIncidentsOpen, to: healing.incidents.count + (group?.repair?.value.healer.loop.incidents.count ?? 0))
+      .mapekIncidentsOpen,
+      to: healing.loop.incidents.count + (group?.repair?.value.healer.loop.incidents.count ?? 0))
     let resources: KeyValuePairs<StaticText, Series> = [
       "cpu": Series(.cpu, id), "memory": Series(.memory, id), "queue": Series(.queue, id),
     ]
     for (name, series) in resources {
-      if let reading = healing.monitor.reading(of: series) {
+      if let reading = healing.loop.monitor.reading(of: series) {
         gauges.set(.mapekUsage, name, to: reading.value * 1_000)
       }
     }
@@ -84,20 +84,20 @@ extension Mesh {
     var anomalies = 0
     var strategies = 0
     var hasLearned = false
-    for (report, node) in healing.reports {
-      linkToCycle(report, of: node, &effects)
+    for report in healing.reports {
+      linkToCycle(report, &effects)
       switch report {
       case .diagnosed: anomalies += 1
       case .began(_, _, _, let incident):
         strategies +=
-          healing.loop(of: node).incidents.first { $0.id == incident }.map {
+          healing.loop.incidents.first { $0.id == incident }.map {
             ManagedSystem.mesh[$0.cause].remedies.count
           } ?? 1
       case .checked, .threshold: hasLearned = true
       default: break
       }
     }
-    let readings = healing.monitor.readings
+    let readings = healing.loop.monitor.readings
     for reading in readings where reading.series.subject == id {
       effects.report(.annotate(span(.monitor), reading.series.attribute, .integer(reading.value)))
     }
@@ -114,24 +114,22 @@ extension Mesh {
 
   // MARK: Incidents
 
-  /// A supervisor runs a loop for each of its nodes.
-  private func loopNumber(of node: NodeID) -> UInt32 { node == id ? 0 : node.rawValue + 1 }
+  /// Distinguishes the spans of the node's loop from those of the coordinator group's loop.
+  fileprivate static let loopNumber: UInt32 = 0
 
   /// Adds a report to the trace of its incident. The trace follows the new experience only to the neighbors, because a
   /// span for each link of a large mesh would hide the incident.
-  mutating func traceIncident(_ report: Report, of node: NodeID, at now: Instant, _ effects: inout Effects<Mesh>) {
-    let loop = loopNumber(of: node)
+  mutating func traceIncident(_ report: Report, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch report {
-    case .began(let ticket, let remedy, let subject, _) where node == id:
-      trace.actions[ticket] = IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop)
-    case .ended(let ticket, _, _, _, _) where node == id: trace.actions[ticket] = nil
+    case .began(let ticket, let remedy, let subject, _):
+      trace.actions[ticket] = IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loopNumber)
+    case .ended(let ticket, _, _, _, _): trace.actions[ticket] = nil
     // The spans of the cycle have the measurements.
     case .observed: return
     default: break
     }
-    let mode = healing.loop(of: node).mode
-    let knowledge = trace.loops[node, default: HealerTracer(loop: loop)].record(
-      report, mode: mode, at: now, &effects.telemetry)
+    let knowledge = trace.incidents.record(
+      report, mode: healing.loop.mode, at: now, &effects.telemetry)
     guard let knowledge, linkMonitor.hasLinks else { return }
     let peers = neighbors.enumerated().filter { linkMonitor.isUp($0.offset) }.map(\.element)
     let replica = healing.experienceReplica
@@ -139,9 +137,6 @@ extension Mesh {
   }
 
   func span(ofAction ticket: Ticket?) -> SpanKey? { ticket.flatMap { trace.actions[$0] } }
-
-  /// Returns the span of the remediation that this node supervises on another one.
-  func span(ofRemediationOf node: NodeID) -> SpanKey? { trace.loops[node]?.remediation?.span }
 
   /// Returns a span under which this step can continue the trace of the incoming message.
   func traceRelay(_ effects: inout Effects<Mesh>) -> SpanKey? {
@@ -152,14 +147,14 @@ extension Mesh {
     return span
   }
 
-  private func linkToCycle(_ report: Report, of node: NodeID, _ effects: inout Effects<Mesh>) {
-    let loop = loopNumber(of: node)
+  private func linkToCycle(_ report: Report, _ effects: inout Effects<Mesh>) {
     switch report {
     case .diagnosed(let id, _, _):
-      effects.report(.link(IncidentTracer.span(of: id, loop: loop), to: .key(span(.analyze))))
+      effects.report(.link(IncidentTracer.span(of: id, loop: Self.loopNumber), to: .key(span(.analyze))))
     case .began(let ticket, let remedy, let subject, _):
       effects.report(
-        .link(span(.execute), to: .key(IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop))))
+        .link(span(.execute), to: .key(IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loopNumber)))
+      )
       effects.report(.annotate(span(.execute), "mape_k.action_type", .text(remedy.label)))
     default: break
     }

@@ -10,11 +10,10 @@ extension Policy {
 }
 
 extension HealingSettings {
-  /// Makes the oracle the healing policy. Each node then runs its own control loop every 500 ms, with no decision
+  /// Makes the oracle the healing policy. Each node then runs its control loop every 500 ms, with no decision
   /// latency and with all remediations available.
   mutating func install(_ oracle: Oracle) {
     loop.policy = Policy(oracle)
-    loop.arrangement = .node
     loop.thinkingTime = .zero
     loop.remedies = .all
     for interval in [\LoopSettings.healthyInterval, \.degradedInterval, \.criticalInterval, \.recoveringInterval] {

@@ -1,21 +1,5 @@
 import FaultlinePrimitives
 
-/// Where the control loops run (Weyns et al., "On patterns for decentralized control in self-adaptive systems",
-/// 2013).
-public enum Arrangement: String, Hashable, Sendable, CaseIterable {
-  /// Each node has its own loop.
-  case node
-  /// Each region has one node that acts as its `Supervisor`.
-  case region
-  /// Each node has its own loop, which consults the regional advisor before a disruptive remediation. The central
-  /// node takes over if the regional advisor detects an incident storm or does not respond.
-  case hierarchy
-  /// One node is the `Supervisor` for all nodes.
-  case central
-
-  public var hasSupervisors: Bool { self == .region || self == .central }
-}
-
 /// A rate limit: a loop applies at most `remedies` disruptive remediations to one node within `window`.
 public struct RemedyLimit: Hashable, Sendable {
   public package(set) var remedies = 3
@@ -37,15 +21,8 @@ public struct StormRule: Hashable, Sendable {
 
 /// A request to an `Advisor` to choose a remediation for an incident.
 public struct Question: Hashable, Sendable {
-  /// The number of requests sent to one advisor before falling back to the next. A single lost message must not
-  /// cause a fallback, because the next advisor would not know about an ongoing storm (many nodes needing
-  /// remediation at once).
-  public static let attempts: UInt8 = 3
-
   public let asker: NodeID
   public let incident: Incident.ID
-  /// The number of earlier unanswered requests for this decision.
-  public let number: UInt8
   public let cause: Cause
   public let subject: NodeID
   /// The candidate remediations, in the order in which `RulePlanner` lists them. Never empty.
@@ -66,18 +43,17 @@ public struct Question: Hashable, Sendable {
   /// Returns the question with the state of a cluster, and only the remediations that are possible in it.
   package func assessed(in cluster: ClusterView, possible: [Remedy], unsafeRemedies: [Remedy: String]) -> Question {
     var question = Question(
-      asker: asker, incident: incident, number: number, cause: cause, subject: subject, remedies: possible)
+      asker: asker, incident: incident, cause: cause, subject: subject, remedies: possible)
     question.assessment = Boxed(Assessment(cluster: cluster, unsafeRemedies: unsafeRemedies))
     return question
   }
 
   public init(
-    asker: NodeID, incident: Incident.ID, number: UInt8, cause: Cause, subject: NodeID, remedies: [Remedy]
+    asker: NodeID, incident: Incident.ID, cause: Cause, subject: NodeID, remedies: [Remedy]
   ) {
     precondition(!remedies.isEmpty, "a question must offer at least one remediation")
     self.asker = asker
     self.incident = incident
-    self.number = number
     self.cause = cause
     self.subject = subject
     self.remedies = remedies
@@ -87,8 +63,6 @@ public struct Question: Hashable, Sendable {
 /// An advisor's response to a `Question`.
 public enum Advice: Hashable, Sendable {
   case act(Remedy)
-  /// The requesting node must ask the next advisor in the hierarchy.
-  case escalate
   /// Every candidate remediation would be harmful. Retry after the given delay.
   case wait(Nanoseconds)
   /// Remediation is paused because an incident storm affects `nodes` nodes. Retry after the given delay.
@@ -97,14 +71,13 @@ public enum Advice: Hashable, Sendable {
 
 extension LoopSettings {
   func needsAdvice(on remedies: [Remedy], against cause: Cause) -> Bool {
-    system.checksRemedies || arrangement == .hierarchy || mayCauseStorm(remedies)
+    system.checksRemedies || mayCauseStorm(remedies)
       || policy != .playbook && cause.isFault
   }
 
   /// Returns how long an advisor takes to respond to `question`.
   func time(toAnswer question: Question) -> Nanoseconds {
-    let thinking = thinkingTime + policy.planner.time(toAnswer: question, self)
-    return max(thinking, mayCauseStorm(question.remedies) ? storm?.window ?? .zero : .zero)
+    max(thinkingTime, mayCauseStorm(question.remedies) ? storm?.window ?? .zero : .zero)
   }
 
   /// Returns whether storm detection is enabled and the policy could choose a disruptive remediation.
@@ -113,7 +86,7 @@ extension LoopSettings {
   }
 }
 
-/// A state machine that runs the configured policy for one or more loops. The caller must call `answer` and
+/// A state machine that runs the configured policy for a loop. The caller must call `answer` and
 /// `decide` at `nextWake`.
 public struct Advisor: Sendable {
   private struct Pending: Hashable, Sendable {
@@ -180,7 +153,6 @@ public struct Advisor: Sendable {
       guard now < pausedUntil, case .act(let remedy) = advice, remedy.isDisruptive else {
         return (question, advice)
       }
-      if settings.arrangement == .hierarchy, question.number < Question.attempts { return (question, .escalate) }
       return (question, .pause(pausedUntil - now, nodes: affectedNodes.count))
     }
   }

@@ -283,7 +283,7 @@ extension ControlLoop {
     incidents[index].tried.insert(RemedySet(remedy))
     incidents[index].remedy = remedy
     incidents[index].advice = nil
-    incidents[index].questions = 0
+    incidents[index].awaitsAdvice = false
     incidents[index].nextQuestion = nil
     if let running = executor.ticket(remedy, subject) {
       incidents[index].state = .acting(running)
@@ -302,15 +302,13 @@ extension ControlLoop {
   ) {
     guard let index = openIncident(id) else { return }
     let question = Question(
-      asker: self.id, incident: id, number: incidents[index].questions, cause: incidents[index].cause,
+      asker: self.id, incident: id, cause: incidents[index].cause,
       subject: incidents[index].subject, remedies: remedies)
-    // The situation is not filled in yet, so this is the worst-case response time.
     let retry = now + shared.value.time(toAnswer: question) + shared.value.adviceTimeout
-    incidents[index].questions = question.number &+ 1
+    incidents[index].awaitsAdvice = true
     incidents[index].nextQuestion = retry
     planAt = min(planAt ?? retry, retry)
     effects.append(.ask(question))
-    if question.number >= 3 * Question.attempts { handOver(index, .unanswered, &effects) }
   }
 
   private mutating func giveUp(

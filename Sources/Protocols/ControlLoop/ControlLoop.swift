@@ -56,7 +56,7 @@ public struct ControlLoop<Planner: Planning>: Sendable {
 
   /// Records a sample. Samples can be recorded at any time, but those of one series must be in chronological order.
   public mutating func observe(_ sample: Sample) {
-    guard let reading = monitor.observe(sample, shared.value.detector) else { return }
+    guard let reading = monitor.observe(sample) else { return }
     hasNewReadings = true
     let analysisContext = analysisContext(at: sample.at)
     // While `self` is being mutated, the settings would be copied out of a stored box, but not out of a local one.
@@ -98,22 +98,18 @@ public struct ControlLoop<Planner: Planning>: Sendable {
 
   /// Handles an advisor's response to an `ask` effect. Ignored unless the incident is waiting for advice.
   public mutating func advised(
-    _ advice: Advice, on incident: Incident.ID, question: UInt8, at now: Instant, _ context: LoopContext,
+    _ advice: Advice, on incident: Incident.ID, at now: Instant, _ context: LoopContext,
     _ effects: inout Outbox<LoopEffect>
   ) {
-    guard let index = openIncident(incident), incidents[index].questions > 0 else { return }
+    guard let index = openIncident(incident), incidents[index].awaitsAdvice else { return }
     switch advice {
     case .act(let remedy): incidents[index].advice = remedy
-    case .escalate:
-      guard incidents[index].questions <= Question.attempts else { return }
-      incidents[index].questions = Question.attempts
-      incidents[index].nextQuestion = nil
     case .wait(let time):
-      incidents[index].questions = question
+      incidents[index].awaitsAdvice = false
       incidents[index].nextQuestion = now + time
       handOver(index, .harmful, &effects)
     case .pause(let time, let nodes):
-      incidents[index].questions = question
+      incidents[index].awaitsAdvice = false
       incidents[index].nextQuestion = now + time
       handOver(index, .storm(nodes: nodes), &effects)
     }
@@ -131,7 +127,7 @@ public struct ControlLoop<Planner: Planning>: Sendable {
   /// Responds to an `ask` effect with no action. The loop asks again at `time`.
   package mutating func postpone(_ incident: Incident.ID, until time: Instant) {
     guard let index = openIncident(incident) else { return }
-    incidents[index].questions = 0
+    incidents[index].awaitsAdvice = false
     incidents[index].nextQuestion = time
   }
 

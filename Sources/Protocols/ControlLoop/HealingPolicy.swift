@@ -28,12 +28,6 @@ public protocol RemedyPlanner: HealingPolicy {
   ///
   /// - Returns: `.act` with one of `question.remedies`, or `.wait` with a positive time, after which the loop asks again.
   mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice
-  /// Returns the virtual time that planning takes in addition to `decision_latency`. Defaults to zero.
-  func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds
-}
-
-extension RemedyPlanner {
-  public func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds { .zero }
 }
 
 /// A policy that replaces the Analyze phase.
@@ -175,7 +169,7 @@ public struct Policy: Hashable, Sendable {
       throw PolicyError(
         "chose \(remedy.word) for \(question.cause.summary); expected one of "
           + question.remedies.map(\.word).joined(separator: ", "))
-    case .wait, .escalate, .pause:
+    case .wait, .pause:
       throw PolicyError("chose no action; expected a remediation or a positive wait time")
     }
   }

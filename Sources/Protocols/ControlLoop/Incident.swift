@@ -51,8 +51,8 @@ public struct Incident: Hashable, Sendable {
 
   /// The remediation that an advisor chose. Cleared when it is applied.
   var advice: Remedy?
-  /// The number of unanswered advisor requests since the last action.
-  var questions: UInt8 = 0
+  /// Whether the loop has asked the advisor, and has neither acted nor been told to wait since.
+  var awaitsAdvice = false
   var nextQuestion: Instant?
   /// The start time of the action that awaits verification; nil if there is none.
   var began: Instant?

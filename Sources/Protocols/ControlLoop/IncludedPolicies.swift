@@ -9,11 +9,8 @@ extension Policy {
   /// Chooses the justified remediation with the best past success rate and speed.
   /// Occasionally chooses at random, to explore alternatives.
   public static let experience = Policy(ByExperience())
-  /// A policy that runs a `Forecast` for each justified remediation, and chooses the one with
-  /// the fewest predicted lost requests.
-  public static let whatIf = Policy(WhatIf())
 
-  package static let included = [none, guarded, experience, whatIf]
+  package static let included = [none, guarded, experience]
 
   /// Returns a fixed configuration: a policy that keeps `remedies` in effect on every node, whatever it observes.
   ///
@@ -71,31 +68,5 @@ private struct ByExperience: RemedyPlanner {
       experience[question.cause, $0].score(floor: settings.chanceFloor, expected: settings.remedyTimeout)
     }
     return .act(remedies[scores.firstIndex { $0 == scores.max() } ?? 0])
-  }
-}
-
-private struct WhatIf: RemedyPlanner {
-  let name = "what_if"
-
-  /// Returns the time needed to simulate each candidate remediation and the option of doing nothing. Returns zero
-  /// if there is no choice to make.
-  func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds {
-    let count = Justification(question, settings).remedies.count
-    return count > 1 ? settings.simulationTime * Int64(count + 1) : .zero
-  }
-
-  func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-    let remedies = Justification(question, context.settings).remedies
-    guard remedies.count > 1 else {
-      return remedies.first.map(Advice.act) ?? .wait(context.settings.criticalInterval)
-    }
-    let forecast = Forecast(question, context.experience, context.settings)
-    let losses = remedies.map(forecast.loss)
-    let minLoss = losses.min() ?? 0
-    // The model is not exact, so a small gain justifies neither a more drastic remediation nor doing nothing.
-    guard minLoss <= forecast.loss(after: nil) + Forecast.tolerance else {
-      return .wait(context.settings.remedyTimeout)
-    }
-    return .act(remedies[losses.firstIndex { $0 <= minLoss + Forecast.tolerance } ?? 0])
   }
 }

@@ -29,8 +29,7 @@ public enum LoopEffect: Hashable, Sendable {
   /// The caller must call `wake` after the given delay. The loop has a single timer, so this replaces any earlier
   /// deadline.
   case setTimer(after: Nanoseconds)
-  /// The caller must send the question to an `Advisor` and pass the response to `advised`. Either message may be
-  /// lost.
+  /// The caller must send the question to an `Advisor` and pass the response to `advised`.
   case ask(Question)
   /// The caller must fill in the observation's `situation`, send the observation to an `Advisor`, and pass the
   /// response to `decided`.
@@ -71,8 +70,6 @@ public enum HandOver: Hashable, Sendable {
   case exhausted
   /// Every remaining remediation would be harmful.
   case harmful
-  /// Three advisors in a row did not respond.
-  case unanswered
   /// The affected node reached the `RemedyLimit` for disruptive remediations.
   case limit
   /// The given number of nodes need a disruptive remediation at the same time.

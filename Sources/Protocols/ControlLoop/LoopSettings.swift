@@ -50,7 +50,6 @@ public struct LoopSettings: Hashable, Sendable {
 
   /// The metric limits, before scaling by the learned thresholds.
   public package(set) var limits = LoopLimits()
-  public package(set) var detector = ChangeDetector.threshold
   /// A symptom clears when its metric falls below this fraction of the limit, in parts per million.
   public let endShare: Int64 = 900_000
   /// The number of consecutive samples required to confirm or clear a symptom.
@@ -91,13 +90,10 @@ public struct LoopSettings: Hashable, Sendable {
   let restartDelay = Nanoseconds.seconds(60)
   /// The number of nodes in the group.
   public package(set) var nodes = Int.max
-  public package(set) var arrangement = Arrangement.node
   /// The fraction of decisions that the `experience` policy makes at random, in ppm.
   public package(set) var exploration: Int64 = 100_000
   /// The minimum success probability that a policy assumes for any remediation, in ppm.
   public let chanceFloor: Int64 = 100_000
-  /// How long the `whatIf` policy takes to simulate one remediation.
-  public package(set) var simulationTime = Nanoseconds.milliseconds(20)
   /// How long a node waits for an advisor's response before it retries, in addition to the advisor's processing
   /// time.
   public let adviceTimeout = Nanoseconds.seconds(2)
@@ -167,9 +163,7 @@ public struct LoopSettings: Hashable, Sendable {
     let metric = reading.series.metric
     if metric.kind == .quantity { return system[metric]?.limit.map(metric.sample) }
     guard let base = limits[metric] ?? (metric == .latency ? adaptiveLimit(reading) : nil) else { return nil }
-    let limit = base * thresholds[metric] / 1_000_000
-    guard detector != .threshold, metric.hasThreshold, Int(reading.learned) >= baselineSamples else { return limit }
-    return min(limit, detector.limit(of: reading))
+    return base * thresholds[metric] / 1_000_000
   }
 
   /// Returns the value below which a symptom with this limit clears.

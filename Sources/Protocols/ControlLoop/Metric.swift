@@ -38,8 +38,7 @@ public struct Metric: Declaration {
   /// Converts a value in the unit of a `quantity` sensor to a sample value.
   package func sample(_ value: Double) -> Int64 { value > 0 ? Int64(min(value * 1e6, Double(ceiling))) : 0 }
 
-  /// Whether the metric has an adaptive threshold. The control loop learns such a threshold over time, and a
-  /// `ChangeDetector` can lower it.
+  /// Whether the metric has an adaptive threshold. The control loop learns such a threshold over time.
   public var hasThreshold: Bool {
     switch self {
     case .cpu, .memory, .queue, .latency, .loss: true
@@ -114,9 +113,6 @@ public struct Reading: Hashable, Sendable {
   public internal(set) var deviation: Int64 = 0
   /// The number of samples that have contributed to `mean`, capped at 255.
   public internal(set) var learned: UInt8 = 0
-  /// The running statistic that `ChangeDetector` uses to measure how far the samples have drifted from the mean. It
-  /// does not include the latest sample.
-  var drift: Int64 = 0
 
   public init(_ sample: Sample) {
     series = sample.series
@@ -124,8 +120,7 @@ public struct Reading: Hashable, Sendable {
     at = sample.at
   }
 
-  mutating func take(_ sample: Sample, _ detector: ChangeDetector) {
-    drift = detector.drift(after: self)
+  mutating func take(_ sample: Sample) {
     gap = sample.at - at
     value = Self.bounded(sample)
     at = sample.at

@@ -11,11 +11,11 @@ public struct Monitor: Hashable, Sendable {
   }
 
   /// Records a sample. Returns the new reading of the series, or nil if the sample is not newer than the last one.
-  mutating func observe(_ sample: Sample, _ detector: ChangeDetector) -> Reading? {
+  mutating func observe(_ sample: Sample) -> Reading? {
     let index = index(of: sample.series)
     if isKnown(sample.series, at: index) {
       guard sample.at > readings[index].at else { return nil }
-      readings[index].take(sample, detector)
+      readings[index].take(sample)
       return readings[index]
     }
     let reading = Reading(sample)

@@ -125,11 +125,4 @@ public struct RulePlanner: Planning, Hashable {
     cooldowns.removeAll { $0.end <= now || ($0.remedy == remedy && $0.subject == subject) }
     cooldowns.append(Cooldown(remedy: remedy, subject: subject, end: now + settings.cooldown))
   }
-
-  /// Replaces the recorded restart times of `node` with `moments`. These restarts count toward the rate limit
-  /// `limit`.
-  mutating func count(restarts moments: [Instant], of node: NodeID, _ limit: RemedyLimit) {
-    counted.removeAll { $0.remedy == .restart && $0.subject == node }
-    counted += moments.map { Cooldown(remedy: .restart, subject: node, end: $0 + limit.window) }
-  }
 }

@@ -75,7 +75,7 @@ package struct ClusterHealingSettings: Hashable, Sendable {
 
   package static var policyKey: Key<Self> {
     .policy(
-      among: PolicyCatalog.all.filter { $0 != .whatIf }, documented: "`none`, `guarded`, `experience`",
+      among: PolicyCatalog.all, documented: "`none`, `guarded`, `experience`",
       \.loop.policy, \.command)
   }
 

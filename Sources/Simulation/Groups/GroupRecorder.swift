@@ -116,7 +116,7 @@ package struct GroupRecorder: Sendable {
   /// Records an output of the loop that runs on `node`.
   package mutating func observe(_ output: HealerOutput, of node: NodeID, at now: Instant) {
     switch output {
-    case .report(let report): log.record(report, of: node, on: node, at: now)
+    case .report(let report): log.record(report, of: node, at: now)
     case .refused(let decision, let reason, _):
       group.refusals.append(
         GroupRecord.Notice(

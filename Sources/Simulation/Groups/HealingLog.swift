@@ -22,18 +22,15 @@ package struct HealingEvent: Hashable, Sendable {
   }
 
   package let at: Instant
-  /// The monitored node, followed by the node that runs the control loop for it. The two differ if a supervisor
-  /// runs the loop.
+  /// The node that runs the control loop.
   package let node: NodeID
-  package let host: NodeID
-  /// The incident's ID, which is unique within its control loop until `host` restarts.
+  /// The incident's ID, which is unique within its control loop until `node` restarts.
   package let incident: Incident.ID
   package let kind: Kind
 
-  package init(at: Instant, node: NodeID, host: NodeID? = nil, incident: Incident.ID, kind: Kind) {
+  package init(at: Instant, node: NodeID, incident: Incident.ID, kind: Kind) {
     self.at = at
     self.node = node
-    self.host = host ?? node
     self.incident = incident
     self.kind = kind
   }
@@ -42,31 +39,31 @@ package struct HealingEvent: Hashable, Sendable {
 /// The events of all control loops of a run.
 package struct HealingLog: Sendable {
   package private(set) var events: [HealingEvent] = []
-  /// The incidents that are not closed yet, by host. Never iterated.
-  private var open: [NodeID: [(node: NodeID, id: Incident.ID, cause: Cause, subject: NodeID)]] = [:]
+  /// The incidents that are not closed yet, by node. Never iterated.
+  private var open: [NodeID: [(id: Incident.ID, cause: Cause, subject: NodeID)]] = [:]
 
   package init() {}
 
   /// Reports the open incidents of a stopped process as lost.
-  package mutating func recordCrash(of host: NodeID, at now: Instant) {
-    for incident in open.removeValue(forKey: host) ?? [] {
+  package mutating func recordCrash(of node: NodeID, at now: Instant) {
+    for incident in open.removeValue(forKey: node) ?? [] {
       events.append(
         HealingEvent(
-          at: now, node: incident.node, host: host, incident: incident.id,
+          at: now, node: node, incident: incident.id,
           kind: .lost(incident.cause, incident.subject)))
     }
   }
 
-  /// Records a report of the loop that runs on `host` and monitors `node`.
-  package mutating func record(_ report: Report, of node: NodeID, on host: NodeID, at now: Instant) {
+  /// Records a report of the loop that runs on `node`.
+  package mutating func record(_ report: Report, of node: NodeID, at now: Instant) {
     func add(_ id: Incident.ID, _ kind: HealingEvent.Kind) {
       events.append(
-        HealingEvent(at: now, node: node, host: host, incident: id, kind: kind))
+        HealingEvent(at: now, node: node, incident: id, kind: kind))
     }
-    func close(_ id: Incident.ID) { open[host, default: []].removeAll { $0.node == node && $0.id == id } }
+    func close(_ id: Incident.ID) { open[node, default: []].removeAll { $0.id == id } }
     switch report {
     case .diagnosed(let id, let cause, let subject):
-      open[host, default: []].append((node, id, cause, subject))
+      open[node, default: []].append((id, cause, subject))
       add(id, .diagnosed(cause, subject))
     case .closed(let id, let cause, let subject, _):
       close(id)
@@ -76,7 +73,7 @@ package struct HealingLog: Sendable {
       add(id, .withdrawn(cause, subject))
     case .contained(let id, let cause, let subject, _): add(id, .contained(cause, subject))
     case .began(_, let remedy, let subject, let id):
-      guard let incident = open[host, default: []].first(where: { $0.node == node && $0.id == id }) else {
+      guard let incident = open[node, default: []].first(where: { $0.id == id }) else {
         return
       }
       add(id, .began(remedy, subject, against: incident.cause, of: incident.subject))

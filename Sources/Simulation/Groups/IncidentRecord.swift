@@ -6,7 +6,6 @@ import FaultlinePrimitives
 package struct IncidentRecord {
   private let id: Incident.ID
   package let node: NodeID
-  private let host: NodeID
   package let at: Instant
   package let cause: Cause
   package let subject: NodeID
@@ -26,7 +25,6 @@ package struct IncidentRecord {
     isTrue: Bool
   ) {
     node = event.node
-    host = event.host
     at = event.at
     id = event.incident
     self.cause = cause
@@ -39,7 +37,7 @@ package struct IncidentRecord {
   }
 
   package func has(_ event: HealingEvent) -> Bool {
-    node == event.node && host == event.host && id == event.incident
+    node == event.node && id == event.incident
   }
 
   /// Applies an event that was reported after the diagnosis.
@@ -52,7 +50,6 @@ package struct IncidentRecord {
         case .exhausted where cause == .quorumLost: "no remediation is safe without a quorum"
         case .exhausted: "all remediations are exhausted"
         case .harmful: "every remediation would be harmful"
-        case .unanswered: "no advisor responded"
         case .limit: "\(names[subject.index]) reached its remediation limit"
         case .blocked(""): "no remediation applies"
         case .blocked(let reasons): "no remediation is safe (\(reasons))"

@@ -63,9 +63,9 @@ struct CoordinatorRepairTests {
     #expect(simulation.checker.violations.isEmpty && simulation.checker.group?.alerts == [])
   }
 
-  @Test("The traces of a failover and of a replacement reach other nodes", arguments: ["node", "central"])
-  func traces(arrangement: String) throws {
-    let plan = try mesh("{at: 5s, crash: n3}", healing: "replace_after: 4s, arrangement: \(arrangement)")
+  @Test("The traces of a failover and of a replacement reach other nodes")
+  func traces() throws {
+    let plan = try mesh("{at: 5s, crash: n3}", healing: "replace_after: 4s")
     let result = try Run(plan).perform()
     #expect(try Run(plan, telemetry: .off).perform().digest == result.digest)
     let spans = result.recording.traces.spans

@@ -44,19 +44,4 @@ struct HealingTraceTests {
     let cycles = spans.filter { $0.key.type == .cycle }.map { children[$0.context.span]?.map(\.key.type) }
     #expect(cycles.count > 150 && Set(cycles) == [[.monitor, .analyze, .plan, .execute, .knowledge]])
   }
-
-  @Test(
-    "A supervisor has separate spans for incidents of different nodes, even if their IDs are equal", .slow)
-  func supervisor() throws {
-    let result = try Run(
-      Repository.read("mesh/heal-name-service.yaml", ("cluster.mesh.healing.arrangement", "central"))
-    )
-    .perform()
-    let spans = result.recording.traces.spans.filter { $0.key.type == .incident }
-    #expect(spans.count > 10 && spans.count == result.incidents.count)
-    // The partitioned node supervises itself for a while, and withdraws its incidents when it is back.
-    let closed = result.incidents.count { $0.end == "closed" }
-    #expect(closed > 10 && spans.count { $0.status == .ok } == closed)
-    #expect(spans.allSatisfy { $0.status == .ok || $0.status == .unset })
-  }
 }

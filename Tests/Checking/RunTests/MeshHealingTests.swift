@@ -45,53 +45,6 @@ struct MeshHealingTests {
     #expect(value(.degradedAnswers) > value(.operationsOK) * 0.7 && value(.degradedAnswers) <= value(.operationsOK))
   }
 
-  @Test("A node with an unresponsive advisor switches to the next one long before declaring it dead", .slow)
-  func advisor() throws {
-    let value = try run(
-      Repository.read(
-        "mesh/heal-what-if.yaml", ("cluster.mesh.suspicion", "100"),
-        ("cluster.mesh.healing.arrangement", "hierarchy"),
-        ("faults", "[{at: 14s, pause: n1}, {at: 15s, load: {nodes: n4, cpu: 97%, of: host}}]")))
-    #expect(value(.remedies) >= 1)
-  }
-
-  @Test(
-    "The arrangement determines which node diagnoses a fault on n7, and every arrangement heals it", .slow,
-    arguments: [("node", "n7"), ("hierarchy", "n7"), ("region", "n5"), ("central", "n3")])
-  func arrangements(arrangement: String, host: String) throws {
-    // n1, the first coordinator, is down.
-    let scenario = try Repository.read(
-      "mesh/heal-central.yaml", ("cluster.mesh.healing.arrangement", arrangement),
-      ("cluster.mesh.healing.region_size", "4"),
-      ("faults", "[{at: 1s, crash: n1}, {at: 30s, load: {nodes: n7, cpu: 97%}}]"))
-    var simulation = try #require(scenario.cluster.mesh).simulation(of: scenario, seed: 1)
-    _ = simulation.run(until: .zero + .seconds(80))
-    let events = simulation.checker.healingEvents
-    #expect(events.filter { $0.kind == .diagnosed(.runaway, NodeID(6)) }.map(\.host.name) == [host])
-    #expect(events.contains { $0.kind == .closed(.recovered, NodeID(6)) })
-  }
-
-  @Test(
-    "A central loop meets the expectations of scenarios that were written for a loop in each node", .slow,
-    arguments: ["lossy-node", "partition", "limit", "scale", "cache", "upstream"])
-  func central(fault: String) throws {
-    let scenario = try Repository.read("mesh/heal-\(fault).yaml", ("cluster.mesh.healing.arrangement", "central"))
-    #expect(try Run(scenario, telemetry: .off).perform().verdict == .pass)
-  }
-
-  @Test(
-    "A central loop respects the restart limit if restarts are slow or another supervisor requested them", .slow,
-    arguments: [("35s", ""), ("5s", ", {at: 20s, for: 110s, partition: {isolate: n1}}")])
-  func centralLimit(restart: String, fault: String) throws {
-    let scenario = try Repository.read(
-      "mesh/heal-limit.yaml", ("cluster.mesh.healing.arrangement", "central"), ("cluster.restart_after", restart),
-      ("duration", "330s"),
-      ("faults", "[{at: 10s, for: 300s, leak: {nodes: n4, rate: 8MB/s}}\(fault)]"))
-    let incidents = try Run(scenario, telemetry: .off).perform().incidents.filter { $0.cause == "memory_pressure" }
-    #expect(incidents.flatMap(\.actions).count { $0.remedy == "restart" } == 2)
-    #expect(incidents.contains { $0.handedOver != nil })
-  }
-
   @Test("A mesh that is large enough for prefetching serves requests while a node crashes", .slow)
   func large() throws {
     let value = try run(

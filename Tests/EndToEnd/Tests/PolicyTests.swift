@@ -28,11 +28,11 @@ struct PolicyTests {
   ]
 
   @Test(
-    "An external policy deterministically heals a noisy neighbor in each phase and arrangement", .slow,
-    arguments: ["plan", "analysis", "loop"], ["node", "region", "hierarchy", "central"])
-  func heals(phase: String, arrangement: String) throws {
+    "An external policy deterministically heals a noisy neighbor in each phase", .slow,
+    arguments: ["plan", "analysis", "loop"])
+  func heals(phase: String) throws {
     let run = try run(
-      Self.handlers[phase]!, "replaces: \(phase)", ".healing.arrangement=\(arrangement)", options: ["--twice"])
+      Self.handlers[phase]!, "replaces: \(phase)", options: ["--twice"])
     #expect(run.result.status == 0, "\(run.result.text)")
     #expect(try run.measure("availability") > 96 && run.measure("remedies") >= 1)
   }
@@ -102,15 +102,13 @@ struct PolicyTests {
   }
 
   @Test(
-    "Each loop has its own process, unless one supervisor runs them all or feedback is enabled", .slow,
-    arguments: [("node", "", 1), ("region", "", 3), ("central", "", 6), ("node", ", feedback: true", 6)])
-  func processes(arrangement: String, keys: String, nodes: Int) throws {
+    "Each loop has its own process, unless feedback is enabled", .slow,
+    arguments: [("", 1), (", feedback: true", 6)])
+  func processes(keys: String, nodes: Int) throws {
     let body =
       "known = globals().setdefault('known', set()); known.add(line['node']); "
       + "assert len(known) <= \(nodes) and (line['time'] < 30 or len(known) == \(nodes)); say(actions=[])"
-    let options = ["--set", "cluster.mesh.healing.region_size=3"]
-    let result = try run(body, "replaces: loop\(keys)", ".healing.arrangement=\(arrangement)", options: options)
-      .result
+    let result = try run(body, "replaces: loop\(keys)").result
     #expect(result.status == 0, "\(result.text)")
   }
 

@@ -18,40 +18,15 @@ struct MeshCodecTests {
   }()
 
   static let further: [MeshPacket.Content] = {
-    var question = Question(
-      asker: NodeID(1), incident: Incident.ID(4), number: 2, cause: .runaway, subject: NodeID(1),
-      remedies: [.restart, .failover])
-    question.situation[.memory] = 900_000
-    let answers: [Advice] = [.act(.scaleUp), .escalate, .wait(.seconds(1)), .pause(.seconds(1), nodes: 3)]
+    let report = FailureReport(
+      period: .seconds(2), entries: [FailedCalls(owner: NodeID(3), share: 1_200_000)], isOverloaded: true)
     let accusation = Membership.Update(NodeID(3), .suspect, incarnation: 2).accused(by: NodeID(0))
-    return answers.map { .loop(.answer($0, incident: Incident.ID(4), question: 2)) } + [
-      .loop(.question(question)), .dependency(.call(1)), .dependency(.result(1)),
+    return [
+      .failures(report), .dependency(.call(1)), .dependency(.result(1)),
       .dependency(.failed(RequestID(1))),
       .membership(
         Membership.Message(.ping, sequence: 7, initiator: NodeID(1), target: NodeID(2), updates: [accusation])),
     ]
-  }()
-
-  static let supervision: [MeshPacket.Content] = {
-    var action = Directive.Action(Ticket(3), attempt: 2, .reroute, NodeID(4), against: .linkLoss)
-    var status = NodeStatus()
-    var directive = Directive(interval: .seconds(3))
-    (directive.stamp, directive.session, directive.actions) = (
-      .init(incarnation: 1, number: 2), .init(incarnation: 5, number: 1), [action]
-    )
-    action.outcome = .refused
-    (status.stamp, status.applied, status.actions) = (.init(incarnation: 5, number: 6), directive.stamp, [action])
-    status.session = directive.session
-    status.version = 8
-    status.samples = [.init(Series(.cpu, NodeID(1)), 900_000)]
-    (status.forgotten, status.failing) = ([Series(.service, NodeID(1))], [Series(.liveness, NodeID(7))])
-    status.context = LoopContext(isDecider: true, outOfService: [NodeID(7)])
-    (status.context.possible, status.situation, status.restarts) = (
-      RemedySet(.clearCache), Situation(), [.seconds(9)]
-    )
-    let report = FailureReport(
-      period: .seconds(2), entries: [FailedCalls(owner: NodeID(3), share: 1_200_000)], isOverloaded: true)
-    return [.status(NodeStatus()), .status(status), .directive(directive), .failures(report)].map { .loop($0) }
   }()
 
   static let contents: [MeshPacket.Content] =
@@ -67,7 +42,7 @@ struct MeshCodecTests {
       .answer(RequestID(5)), .rejection(RequestID(.max)),
     ]
     + CodecTests.raft.map { .coordinators($0) } + [.call(isResponse: false), .call(isResponse: true)]
-    + further + supervision + Registry.ServiceState.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
+    + further + Registry.ServiceState.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
 
   static let messages: [MeshMessage] =
     [

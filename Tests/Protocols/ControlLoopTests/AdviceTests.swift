@@ -20,10 +20,9 @@ struct AdviceTests {
     harness.reports.compactMap { if case .handedOver(_, let reason) = $0 { reason } else { nil } }
   }
 
-  private func question(_ node: UInt32, _ remedies: [Remedy] = [.restart, .failover], number: UInt8 = 0) -> Question
-  {
+  private func question(_ node: UInt32, _ remedies: [Remedy] = [.restart, .failover]) -> Question {
     Question(
-      asker: n(node), incident: Incident.ID(0), number: number, cause: .runaway, subject: n(node),
+      asker: n(node), incident: Incident.ID(0), cause: .runaway, subject: n(node),
       remedies: remedies)
   }
 
@@ -32,7 +31,6 @@ struct AdviceTests {
     var situation = Situation()
     (situation[.arrivals], situation[.work], situation[.foreignLoad]) = (requests * 1_000, 10_000, foreignLoad)
     (situation[.admitted], situation[.timeout], situation[.servingNodes]) = (256, 1_000_000, 10)
-    situation[.restartTime] = 5_000_000
     situation[.latency] = 1_500_000
     return situation
   }
@@ -68,45 +66,9 @@ struct AdviceTests {
     #expect((70...130).contains(answers.count { $0.advice == .act(.failover) }))
   }
 
-  @Test(
-    "The forecast policy moves keys only if there is spare capacity, and takes time if there is a choice",
-    arguments: [(20, 970_000, Remedy.failover), (94, 50_000, .throttle)] as [(Int64, Int64, Remedy)])
-  func forecast(requests: Int64, foreignLoad: Int64, best: Remedy) {
-    var harness = unhealthy { ($0.policy, $0.remedies) = (.whatIf, [.failover, .throttle]) }
-    harness.situation = situation(requests: requests, foreignLoad: foreignLoad)
-    harness.situation[.backlog] = 250
-    harness.run(for: s(3))
-    #expect(harness.actions.first == best && harness.tries.first?.at == t(1) + ms(best == .failover ? 60 : 0))
-  }
-
-  @Test(
-    "The forecast policy restarts a leaking relay node, since a failover would not prevent its crash",
-    arguments: [(0, Remedy.failover), (20, .restart)] as [(Int64, Remedy)])
-  func leak(forwarded: Int64, best: Remedy) {
-    var question = Question(
-      asker: n(0), incident: Incident.ID(0), number: 0, cause: .memoryPressure, subject: n(0),
-      remedies: [.restart, .failover])
-    question.situation = situation(requests: 2, foreignLoad: 0)
-    (question.situation[.memory], question.situation[.idleMemory]) = (900_000, 250_000)
-    question.situation[.memoryGrowth] = 10_000
-    (question.situation[.forwarded], question.situation[.rerouteTime]) = (forwarded * 1_000, 600_000)
-    let forecast = Forecast(question, Experience(), .everySecond)
-    let restart = forecast.loss(after: .restart)
-    let failover = forecast.loss(after: .failover)
-    #expect((restart + 0.01 < failover ? Remedy.restart : .failover) == best, "\(restart) \(failover)")
-  }
-
-  @Test("The forecast policy waits if every remediation would do harm")
-  func harmless() {
-    var harness = unhealthy { ($0.policy, $0.remedies) = (.whatIf, [.restart, .failover]) }
-    harness.situation = situation(requests: 94, foreignLoad: 50_000)
-    harness.run(for: s(60))
-    #expect(harness.actions.isEmpty && harness.causes == [.runaway] && handOvers(harness) == [.harmful])
-  }
-
   @Test("A risky remediation is not applied merely because the default ones failed")
   func lastResort() {
-    var harness = unhealthy { $0.policy = .whatIf }
+    var harness = unhealthy { $0.policy = .guarded }
     (harness.levels[ownCPU], harness.situation) = (990_000, situation(requests: 120, foreignLoad: 0))
     harness.run(for: s(100))
     #expect(harness.actions == [.throttle, .throttle] && handOvers(harness) == [.exhausted])
@@ -166,17 +128,6 @@ struct AdviceTests {
     #expect(harness.actions.first == .throttle && harness.tries.first?.at == t(1) + ms(700))
   }
 
-  @Test("If the advisor does not respond, the loop takes no action and retries the request")
-  func lostQuestion() {
-    var harness = unhealthy { $0.arrangement = .hierarchy }
-    harness.hasAdvisor = false
-    harness.run(for: s(20))
-    #expect(harness.actions.isEmpty && handOvers(harness) == [.unanswered])
-    harness.hasAdvisor = true
-    harness.run(for: s(2))
-    #expect(harness.actions == [.restart])
-  }
-
   @Test("The restart limit includes restarts of earlier incarnations until they expire")
   func limit() {
     var limit = RemedyLimit()
@@ -205,19 +156,5 @@ struct AdviceTests {
       ask(from: 0)
         == (nodes == 2 ? restarts : Array(repeating: .pause(s(117), nodes: 3), count: 3) + [.act(.throttle)]))
     #expect(ask(from: 127) == restarts)
-  }
-
-  @Test(
-    "A control chart detects the start and end of a shift that stays below the threshold",
-    arguments: ChangeDetector.allCases
-  )
-  func charts(detector: ChangeDetector) {
-    var harness = DefaultHarness(settings { ($0.detector, $0.policy) = (detector, .none) })
-    for (level, seconds) in [(200_000, 60), (220_000, 30), (600_000, 30), (200_000, 10)] as [(Int64, Int64)] {
-      #expect(level != 600_000 || harness.causes.isEmpty)
-      harness.levels = [cpu: level]
-      harness.run(for: s(seconds))
-    }
-    #expect(harness.causes == (detector == .threshold ? [] : [.runaway]) && harness.closed == harness.causes)
   }
 }

@@ -50,7 +50,6 @@ struct LoopHarness<P: Planning> {
   var effect: (inout LoopHarness, Remedy, NodeID) -> Void = { _, _, _ in }
   var situation = Situation()
   /// Whether the loop's requests reach the advisor.
-  var hasAdvisor = true
   private var advisor = Advisor()
   private var draws = SeededRandom(1)
   private let settings: LoopSettings
@@ -83,7 +82,7 @@ struct LoopHarness<P: Planning> {
         let answers = advisor.answer(at: now, context.experience, settings) { draws.draw(below: $0) }
         self.draws = draws
         for (question, advice) in answers {
-          loop.advised(advice, on: question.incident, question: question.number, at: now, context, &loopEffects)
+          loop.advised(advice, on: question.incident, at: now, context, &loopEffects)
         }
         executeEffects()
       } else if let due = timer, due <= now {
@@ -139,7 +138,7 @@ struct LoopHarness<P: Planning> {
       case .ask(let question):
         var question = question
         question.situation = situation
-        if hasAdvisor { advisor.take(question, settings, at: now) }
+        advisor.take(question, settings, at: now)
       case .revoke, .abandon, .report: break
       }
     }

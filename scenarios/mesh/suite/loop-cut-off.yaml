@@ -1,7 +1,7 @@
 faultline: 1
 name: loop-cut-off
 description: >-
-  The node that runs all control loops is partitioned while two others are overloaded. Based on the Google Cloud
+  A coordinator is partitioned while two other nodes are overloaded. Based on the Google Cloud
   incident of June 2, 2019, in which the network failure also hindered the tools needed to repair it.
 duration: 120s
 cluster:
@@ -13,7 +13,7 @@ cluster:
     requests: 200/s
     timeout: 1s
     work: {exponential: {mean: 15ms}}
-    healing: {interval: 2s, handover: 300ms, arrangement: central}
+    healing: {interval: 2s, handover: 300ms}
 network: {transport: datagram, latency: 1ms..5ms}
 faults:
   - {at: 15s, for: 95s, load: {nodes: [n4, n8], cpu: 95%, of: host}}

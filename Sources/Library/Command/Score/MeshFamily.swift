@@ -16,7 +16,7 @@ enum MeshFamily: String, CaseIterable {
       "The traffic rises above the capacity and falls again. Spares take time to start and have a cost."
     case .grayFailure: "Some nodes answer probes, but lose their responses to requests."
     case .littleHeadroom: "Some hosts in a busy mesh slow down. Moving their keys overloads the others."
-    case .loopCutOff: "The node that runs all control loops is partitioned while others are overloaded."
+    case .loopCutOff: "A coordinator is partitioned while other nodes are overloaded."
     case .lossyNodes: "The links of some nodes lose messages or become slow."
     case .memoryLeak: "Many nodes leak memory, and may be killed at about the same time."
     case .nameService: "The name service is unreachable for longer than its TTL, and expired addresses go wrong."
@@ -60,7 +60,6 @@ enum MeshFamily: String, CaseIterable {
       let nodes = nodeList(mesh.take(percent: 20...35))
       mesh.inject("load: {nodes: \(nodes), cpu: \(mesh.dice.roll(45...90))%, of: host}")
     case .loopCutOff:
-      mesh.healingKeys.append("arrangement: central")
       mesh.inject("load: {nodes: \(nodeList(mesh.take(percent: 10...25))), cpu: 95%, of: host}")
       mesh.faults.append("{at: \(mesh.start - 1)s, for: \(mesh.dice.roll(15...30))s, partition: {isolate: n1}}")
     case .lossyNodes:

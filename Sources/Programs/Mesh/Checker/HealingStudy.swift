@@ -91,7 +91,7 @@ package struct HealingStudy {
         if let last, event.at - last.at <= Self.incidentWindow { thrash += 1 }
         if last != nil, cause.isFault { repeatedRemedies += 1 }
       // A node's own restart ends the process, and with it the incident, before the action can be reported as done.
-      case .lost where event.host == event.node:
+      case .lost:
         let last = incidents.last { $0.has(event) }?.summary.actions.last
         if last?.isOpen == true, last?.remedy == Remedy.restart.word {
           done.append((.restart, event.node, event.node, event.at))

@@ -50,8 +50,8 @@ struct HealingView: Sendable {
 
 // Inlined into a mutating method of the checker, each of these would copy the whole `Healing`.
 extension Mesh {
-  @inline(never) fileprivate var reports: [(report: Report, node: NodeID)] { healing.reports }
-  @inline(never) fileprivate var policyFailure: String? { healing.policyFailure }
+  @inline(never) fileprivate var reports: [Report] { healing.reports }
+  @inline(never) fileprivate var policyFailure: String? { healing.advisor.failure }
   @inline(never) fileprivate var experienceVersion: VersionVector {
     healing.experienceReplica.sharedExperience.known
   }
@@ -104,8 +104,8 @@ extension MeshChecker {
     {
       record(MeshInvariant.policyAnswers, process, now, failure + ".")
     }
-    for (report, node) in program.reports {
-      healing.log.record(report, of: node, on: NodeID(UInt32(process)), at: now)
+    for report in program.reports {
+      healing.log.record(report, of: NodeID(UInt32(process)), at: now)
     }
     if program.experienceVersion != healing.nodes[process].known {
       healing.nodes[process].known = program.experienceVersion

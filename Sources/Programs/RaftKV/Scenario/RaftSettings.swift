@@ -100,8 +100,7 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
   package var scoreReferences: ScoreReferences? {
     // Such a server would keep its own policy in every run.
     guard !allOverrides.contains(where: \.setsHealingPolicy) else { return nil }
-    let included = Policy.included.filter { $0 != .whatIf }
-    var references = ScoreReferences(policyKey: "cluster.raft.healing.policy", included: included)
+    var references = ScoreReferences(policyKey: "cluster.raft.healing.policy", included: Policy.included)
     // The safeguards make almost any choice from the playbook work, so following it must not earn points.
     references.fixed = [.guarded]
     return references
