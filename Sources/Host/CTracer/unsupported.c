@@ -40,7 +40,6 @@ size_t vt_list_threads(const vt_machine *machine, vt_thread *threads, size_t cou
 bool vt_waits_for_input(const vt_machine *machine, const vt_program *program) { return false; }
 void vt_close_input(vt_program *program) {}
 void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name) {}
-void vt_reseed(vt_machine *machine, uint64_t seed) {}
 void vt_release_held(vt_machine *machine) {}
 void vt_finish_sync(vt_machine *machine, uint64_t number, int error) {}
 void vt_set_disk_full(vt_machine *machine, bool is_full) {}

@@ -135,10 +135,6 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     return !host.lifecycle.isExcused(process) && host.configuration.monitor.isLagging(process)
   }
 
-  func reseed(_ seed: UInt64) {
-    for host in hosts { host.virtual?.reseed(avalanche(avalanche(seed) &+ UInt64(host.index) &+ 1)) }
-  }
-
   func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
   func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
   func takeNotifications(of process: Int) -> [SystemNotification] {

@@ -205,9 +205,6 @@ package final class VirtualMachine: HostedMachine {
     return usage
   }
 
-  /// Reseeds the random number generators of all programs on the machine.
-  package func reseed(_ seed: UInt64) { vt_reseed(machine, seed) }
-
   /// The machine's processes, sorted by PID. Valid until the machine runs again.
   package var processes: [StoppedProcess] {
     var threads = [vt_thread](repeating: vt_thread(), count: vt_list_threads(machine, nil, 0))

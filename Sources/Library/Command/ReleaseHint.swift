@@ -8,7 +8,7 @@ enum ReleaseHint {
   /// The commands whose time is spent in simulations.
   private static let simulating: [any ParsableCommand.Type] = [
     RunCommand.self, HuntCommand.self, SweepCommand.self, CrashesCommand.self, ShrinkCommand.self,
-    BranchCommand.self, ScoreCommand.self,
+    ScoreCommand.self,
   ]
 
   /// Prints the hint if the command is still running after a minute. Does nothing in a release build.

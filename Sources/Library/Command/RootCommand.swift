@@ -26,7 +26,7 @@ struct RootCommand: AsyncParsableCommand {
       CommandGroup(
         name: "Investigation",
         subcommands: [
-          ReplayCommand.self, InspectCommand.self, ShellCommand.self, BranchCommand.self, ScoreCommand.self,
+          ReplayCommand.self, InspectCommand.self, ShellCommand.self, ScoreCommand.self,
           ResultsCommand.self, CompareCommand.self, MergeCommand.self,
         ]),
       CommandGroup(

@@ -169,8 +169,6 @@ extension Companion {
 
   fileprivate mutating func takeProgress() -> CompanionProgress { simulation.takeProgress() }
 
-  mutating func reseed(_ seed: UInt64) { simulation.reseed(seed) }
-
   mutating func begin(_ waiting: FaultTracker.Waiting, _ found: ResolvedFault) {
     simulation.begin(waiting, found)
   }

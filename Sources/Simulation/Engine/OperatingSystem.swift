@@ -28,8 +28,6 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
   func value(_ name: String, of process: Int) -> String?
   /// Returns whether a node is expected to catch up with the others, and has not done so since the last fault.
   func isLagging(_ process: Int) -> Bool
-  /// Reseeds the random numbers that the programs receive from now on.
-  func reseed(_ seed: UInt64)
 
   /// Called when a sync completes on disk. The process is notified separately through an input.
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome)

@@ -11,13 +11,13 @@ extension Simulation {
     guard operations.chosen.isEmpty else {
       // Only real programs mix workload-generated and client-generated requests, and their request type is
       // `Operation`.
-      return operations.history(endingAt: now) { [chosen = operations.chosen, requestChoices] in
-        chosen[$0] ?? source.request(number: $0, choices: requestChoices) as! Operation
+      return operations.history(endingAt: now) { [chosen = operations.chosen, choices] in
+        chosen[$0] ?? source.request(number: $0, choices: choices) as! Operation
       }
     }
     // A closure that captured `self` would look up its generic type for each operation.
-    var history = operations.history(endingAt: now) { [requestChoices] in
-      source.request(number: $0, choices: requestChoices)
+    var history = operations.history(endingAt: now) { [choices] in
+      source.request(number: $0, choices: choices)
     }
     (source as? any HistoryRewritingSource)?.rewriteHistory(&history)
     return history

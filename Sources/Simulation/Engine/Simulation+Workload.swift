@@ -107,7 +107,7 @@ extension Simulation {
     let maxSkipped = 20
     for _ in 0..<maxSkipped {
       let number = operations.turns[client] * UInt64(workload.targets.count) + UInt64(client)
-      let name = workload.source.request(number: number, choices: requestChoices).name
+      let name = workload.source.request(number: number, choices: choices).name
       let isRead = name == "get" || name == "read"
       if isRead == needsRead { return }
       operations.turns[client] += 1
@@ -116,7 +116,7 @@ extension Simulation {
 
   @inlinable
   mutating func invoke(_ number: UInt64, at index: Int, _ workload: Boxed<Arrivals<P.Requests>>) {
-    let request = workload.value.source.request(number: number, choices: requestChoices)
+    let request = workload.value.source.request(number: number, choices: choices)
     operations.invoke(number, by: index, at: now)
     if telemetry.isOn { telemetry.invoke(number, request.name, by: index, at: now) }
     if recorder.keepsTrace { recorder.beginOperation(number) }

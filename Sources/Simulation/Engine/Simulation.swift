@@ -27,9 +27,7 @@ import FaultlineTelemetry
   @usableFromInline var disks: ContiguousArray<DiskProfile>
   @usableFromInline var queue = EventQueue<Event<P>>()
   @usableFromInline var scheduler: Scheduler
-  @usableFromInline var choices: Choices
-  /// The random choices of the workload. They depend on the plan's seed only, even after `reseed`.
-  @usableFromInline let requestChoices: Choices
+  @usableFromInline let choices: Choices
   @usableFromInline var links = LinkTable()
   /// The messages that partitions are holding back, in the order in which they were buffered.
   @usableFromInline var heldDeliveries: ContiguousArray<HeldDelivery<P.Message>> = []
@@ -80,7 +78,6 @@ import FaultlineTelemetry
     hasSystem = plan.system != nil
     let choices = Choices(seed: plan.seed, fixed: plan.choices.map(\.fixed))
     self.choices = choices
-    requestChoices = choices
     disks = ContiguousArray(plan.disks)
     resources = ContiguousArray(repeating: HostResources(), count: plan.programs.count)
     clocks = Self.clocks(plan, choices)
@@ -106,15 +103,6 @@ import FaultlineTelemetry
   /// An independent copy that continues exactly as this simulation would.
   @inlinable
   package func fork() -> Simulation { self }
-
-  /// Switches all future random choices, except the workload's, to a new seed.
-  package mutating func reseed(_ seed: UInt64) {
-    choices = Choices(seed: seed, fixed: plan.choices.map(\.fixed))
-    stepContext.choices = choices
-    scheduler.draw(from: choices)
-    companion?.reseed(seed)
-    plan.system?.reseed(seed)
-  }
 
   /// The digest of all events so far.
   @usableFromInline package var digest: Digest {

@@ -38,12 +38,6 @@ import FaultlinePrimitives
     return ContiguousArray(points.sorted { ($0.moment, $0.number) > ($1.moment, $1.number) })
   }
 
-  /// Redraws the scheduling points at random, and keeps those that fall after `now`.
-  mutating func draw(from choices: Choices, after now: Instant) {
-    remaining = drawn(from: choices)
-    remaining.removeAll { $0.moment <= now }
-  }
-
   /// Removes and returns the scheduling point that applies to an event at `time`, if any. Call this method exactly
   /// once per event, because each call decrements the `skip` counter of the next due point.
   @usableFromInline mutating func take(at time: Instant) -> Point? {

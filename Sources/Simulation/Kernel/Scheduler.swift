@@ -62,24 +62,6 @@ import FaultlinePrimitives
       for event in lane.events[lane.head...] where queue.isPending(event) { body(event, lane.lane) }
     }
   }
-
-  /// Bases all further random decisions on `choices`.
-  package mutating func draw(from choices: Choices) {
-    switch self {
-    case .earliest: break
-    case .seededTies(var ties):
-      ties.choices = choices
-      self = .seededTies(ties)
-    case .priorities(var priorities):
-      priorities.choices = choices
-      priorities.points.draw(from: choices, after: priorities.clock)
-      self = .priorities(priorities)
-    case .delays(var delays):
-      delays.choices = choices
-      delays.points.draw(from: choices, after: delays.clock)
-      self = .delays(delays)
-    }
-  }
 }
 
 /// Breaks ties between simultaneous events randomly. Each random choice is determined by the seed and the number of

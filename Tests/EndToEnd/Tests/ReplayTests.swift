@@ -81,7 +81,7 @@ struct ReplayTests {
       try plain.replacing("rate: 200/s", with: "rate: 201/s").write(
         toFile: "\(run)/scenario.yaml", atomically: true, encoding: .utf8)
       for arguments in [
-        ["replay", run, "--quiet"], ["inspect", run, "--at", "1s"], ["shrink", run], ["branch", run],
+        ["replay", run, "--quiet"], ["inspect", run, "--at", "1s"], ["shrink", run],
       ] {
         let result = try Tool.run(arguments)
         #expect(result.status == 65 && result.output.isEmpty, "\(arguments)")
@@ -95,17 +95,9 @@ struct ReplayTests {
     }
   }
 
-  @Test("`branch` rejects a time after the end of the run")
-  func late() throws {
-    let result = try Tool.run("branch", Tool.leaderCrash, "--at", "3s", "--at", "1000d", "--seeds", "1..1")
-    #expect(result.status == 65 && result.output.isEmpty)
-    let words = result.errors.replacing("\u{A0}", with: " ")
-    #expect(words == "error: --at: found 1000 d 00 h; expected a time within the run's 20 s\n")
-  }
-
   @Test(
     "Ctrl-C stops a long simulation with exit code 130", .timeLimit(.minutes(2)),
-    arguments: ["run", "inspect --at 2000d", "branch", "shrink"])
+    arguments: ["run", "inspect --at 2000d", "shrink"])
   func interrupted(command: String) throws {
     try Tool.within { (directory: String) throws -> Void in
       let scenario = """
@@ -162,7 +154,6 @@ struct ReplayTests {
     "A full standard output is reported with one error and exit code 74",
     arguments: [
       "check HISTORY", "check HISTORY --format json", "inspect SCENARIO --at 3s", "validate --show SCENARIO",
-      "branch SCENARIO --moments 2 --seeds 1..2",
     ])
   func full(command: String) throws {
     try #require(FileManager.default.fileExists(atPath: "/dev/full"))

@@ -235,7 +235,7 @@ struct ReportTests {
     }
   }
 
-  @Test("Sweeps, comparisons and branches have HTML reports", .slow)
+  @Test("Sweeps and comparisons have HTML reports", .slow)
   func others() throws {
     try Tool.within { (directory: String) throws -> Void in
       for (name, latency) in [("slow", "30ms"), ("fast", "1ms")] {
@@ -252,10 +252,7 @@ struct ReportTests {
       let page = "\(directory)/page.html"
       try Tool.run("compare", "\(directory)/slow", "\(directory)/fast", "--report", page, "--quiet")
       #expect(try String(contentsOfFile: page, encoding: .utf8).contains("Paired differences"))
-      let arguments = ["branch", Tool.leaderCrash, "--at", "5s", "--at", "15s", "--seeds", "1..3", "--report"]
-      #expect(try Tool.run(arguments + [page]).status == 0)
-      #expect(
-        try String(contentsOfFile: page, encoding: .utf8).contains("Up to 15\u{A0}s at most 1 of 10 branches fail"))
+      let arguments = ["compare", "\(directory)/slow", "\(directory)/fast", "--quiet", "--report"]
       #expect(try Tool.run(arguments + ["\(directory)/none/page.html"]).status == 74)
     }
   }

@@ -44,15 +44,4 @@ struct ShellTests {
       try workspace.file("disk-after-crash/data/count").isEmpty
         && workspace.file("disk-after-crash/data/a") == "kept\n")
   }
-
-  @Test("Branches of real programs show when a failure became inevitable and what happened then", .slow)
-  func branch() throws {
-    let workspace = try Workspace(
-      "nodes: 4, server: {command: 'while sleep 0.5; do test -e mark -a ${name} = n1 && sleep 4 && exit; done'}",
-      "faults: [{at: 3s, run: {nodes: random, command: touch mark}}]")
-    let seed = try #require(try (1...30).first { try workspace.run("seed=\($0)").status == 1 })
-    let result = try workspace.faultline("branch", "run.yaml", "--seed", "\(seed)", "--report", "branch.html")
-    #expect(result.status == 0 && result.text.contains("touch mark"), "\(result.text)")
-    #expect(try workspace.file("branch.html").contains("touch mark"))
-  }
 }

@@ -254,23 +254,6 @@ struct ScheduleTests {
     #expect((0..<50).count { changes(2, $0) == 1 } > 10)
   }
 
-  @Test("Changing the random choices mid-run affects only the order of later events")
-  func otherChoices() {
-    for strategy in [Self.priorities(1), Self.delays(1), .seededTies(Choices(seed: 1))] {
-      var original = QueueDriver(strategy)
-      original.run(until: Instant(nanoseconds: 1_000_000))
-      var branch = original
-      branch.scheduler.draw(from: Choices(seed: 2))
-      let before = original.done.count
-      original.run()
-      branch.run()
-      #expect(branch.isDrained && branch.done.allSatisfy { $0.at >= $0.due })
-      #expect(branch.done.prefix(before) == original.done.prefix(before))
-      if case .seededTies = strategy { continue }
-      #expect(branch.done != original.done)
-    }
-  }
-
   @Test("While a lane is delayed, the scheduler does not examine all pending events each time")
   func polling() {
     let accesses = Watched.AccessCounter()

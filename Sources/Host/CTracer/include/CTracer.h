@@ -502,9 +502,6 @@ void vt_close_input(vt_program *program);
 /// newline.
 void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name);
 
-/// Reseeds the generators that provide the programs' random numbers and random thread scheduling.
-void vt_reseed(vt_machine *machine, uint64_t seed);
-
 // MARK: System calls
 
 /// Returns the name of a system call, or NULL if it is unknown. The tracer rejects unknown calls.

@@ -61,11 +61,4 @@ void vt_close_input(vt_program *program) {
   program->streams[0].inode = NULL;
   program->streams[0].pending.count = 0;
 }
-
-void vt_reseed(vt_machine *machine, uint64_t seed) {
-  for (vt_program *program = machine->programs; program; program = program->next) {
-    program->random ^= seed;
-    program->shuffle ^= seed;
-  }
-}
 #endif
