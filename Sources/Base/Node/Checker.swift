@@ -10,15 +10,21 @@ public struct Violation: Hashable, Sendable {
   public let process: Int
   /// A sentence that says what was found and what was expected.
   public let detail: String
+  package let clues: [Clue]
 
   /// The maximum number of violations that a checker records. Later violations are dropped.
   package static let maxRecorded = 100
 
   public init(invariant: StaticText, at: Instant, process: Int, detail: String) {
+    self.init(invariant: invariant, at: at, process: process, detail: detail, clues: [])
+  }
+
+  package init(invariant: StaticText, at: Instant, process: Int, detail: String, clues: [Clue]) {
     self.invariant = invariant
     self.at = at
     self.process = process
     self.detail = detail
+    self.clues = clues
   }
 }
 

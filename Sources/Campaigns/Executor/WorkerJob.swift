@@ -18,8 +18,9 @@ package protocol WorkerJob: Codable, Sendable {
 
 /// How a worker process ended during a job.
 package enum WorkerLoss: Sendable {
-  /// The worker terminated. `cause` is the line of its error output that most likely says why.
-  case crashed(ending: String, cause: String?)
+  /// The worker exited with `status`, or else was killed by `signal`. `cause` is the line of its error output
+  /// that most likely says why.
+  case crashed(status: Int32?, signal: Int32, cause: String?)
   case outOfMemory(limit: UInt64?)
   case hung(after: Duration)
 }

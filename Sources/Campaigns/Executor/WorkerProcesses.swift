@@ -216,14 +216,8 @@ package final class WorkerProcesses<Job: WorkerJob>: Workers {
     let errors = worker.process.errorOutput
     let allocationErrors = ["failed to allocate", "ould not allocate memory", "std::bad_alloc", "out of memory"]
     if allocationErrors.contains(where: errors.contains) { return .outOfMemory(limit: limits.memory) }
-    let ending =
-      switch (exit.status, exit.signal) {
-      case (let status?, _): "exited with status \(status)"
-      case (nil, SIGKILL): "killed by SIGKILL, possibly from the out-of-memory killer"
-      case (nil, let number): "terminated by signal \(number) (\(String(cString: strsignal(number))))"
-      }
     let lines = errors.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
     let cause = lines.first { $0.contains("atal error") } ?? lines.first { $0.contains("error") } ?? lines.first
-    return .crashed(ending: ending, cause: cause.map { String($0.prefix(300)) })
+    return .crashed(status: exit.status, signal: exit.signal, cause: cause.map { String($0.prefix(300)) })
   }
 }

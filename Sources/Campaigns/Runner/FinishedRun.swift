@@ -1,6 +1,8 @@
 import FaultlineExecutor
+import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
+import Glibc
 
 /// The result of a `RunJob`.
 package struct FinishedRun: Sendable {
@@ -65,10 +67,18 @@ extension WorkerLoss {
   }
 
   package var symptom: Symptom {
-    guard case .crashed(let ending, let cause) = self else { return Symptom(verdict.rawValue) }
+    guard case .crashed(let status, let signal, let cause) = self else { return Symptom(verdict.rawValue) }
     // The text before the message of a trap names a file and a line.
-    return Symptom(
-      verdict.rawValue, message: cause?.split(separator: "atal error: ").last.map(String.init) ?? ending)
+    let message = cause?.split(separator: "atal error: ").last.map { Clue.message(String($0)) }
+    return Symptom(verdict.rawValue, [message ?? status.map(Clue.exitCode) ?? .signal(signal)])
+  }
+
+  fileprivate static func describe(status: Int32?, signal: Int32) -> String {
+    switch (status, signal) {
+    case (let status?, _): "exited with status \(status)"
+    case (nil, SIGKILL): "killed by SIGKILL, possibly from the out-of-memory killer"
+    case (nil, _): "terminated by signal \(signal) (\(String(cString: strsignal(signal))))"
+    }
   }
 }
 
@@ -78,7 +88,9 @@ extension RunSummary {
     self.init(seed: seed, verdict: loss.verdict)
     workerEnding =
       switch loss {
-      case .crashed(let ending, let cause): "crashed: its process was \(ending)\(cause.map { ": \($0)" } ?? "")"
+      case .crashed(let status, let signal, let cause):
+        "crashed: its process was \(WorkerLoss.describe(status: status, signal: signal))"
+          + (cause.map { ": \($0)" } ?? "")
       case .outOfMemory(let limit):
         "ran out of memory"
           + (limit.map { ": the limit is \(HumanFormat.figure(Double($0) / Double(1 << 30), unit: "GiB"))" } ?? "")

@@ -1,3 +1,4 @@
+import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -24,13 +25,16 @@ extension ExpectationEvaluator {
         let passes = record.results.filter { $0.failure == nil && period.contains($0.at) }.map(\.at)
         let gaps = zip([period.lowerBound] + passes, passes + [period.upperBound])
         guard let (from, to) = gaps.first(where: { $1 - $0 > bound + record.delay }) else { continue }
-        let reason = record.results.last { $0.at < to }?.failure ?? "its server was not running"
+        let reason =
+          record.results.last { $0.at < to }?.failure
+          ?? FailureReason("its server was not running", [.kind("its-server-was-not-running")])
         let name = clients.recording.processes[record.process]
         let detail =
           "\(name) was not healthy for \(text(to - from)) without a fault, from "
           + "\(HumanFormat.moment(from.nanoseconds)) on, expected at most \(text(bound)): \(reason)"
         let hasRecovered = record.results.contains { $0.failure == nil && $0.at >= to }
-        return Finding(violated: "recovers", detail: detail, cause: "\(name) \(hasRecovered ? "late" : reason)")
+        let clues: [Clue] = hasRecovered ? [.kind("late")] : reason.clues
+        return Finding(violated: "recovers", detail: detail, clues: [.node(name)] + clues)
       }
     }
     let open = health.filter { record in record.results.last.map { $0.failure != nil || $0.at < heal } ?? true }
@@ -65,7 +69,8 @@ extension ExpectationEvaluator {
   /// A slow recovery is another bug than an outage that does not end, and so are outages with different errors.
   private func violation(_ detail: String, _ wait: ClientMeasures.RecoveryTime) -> Finding {
     let error = clients.scenario.cluster.program.kind.usesRealProcesses ? wait.lastError : nil
-    var finding = Finding(violated: "recovers", detail: detail, cause: wait.hasRecovered ? "late" : error ?? "")
+    let clue: Clue = wait.hasRecovered ? .kind("late") : .message(error ?? "")
+    var finding = Finding(violated: "recovers", detail: detail, clues: [clue])
     if let heal = clients.lastHeal, let (bound, _) = clients.scenario.recovery,
       !clients.operations.contains(where: { heal <= $0.invoked && $0.invoked <= heal + bound })
     {
@@ -130,7 +135,7 @@ extension ExpectationEvaluator {
     let failureStreaks =
       audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
     if let streak = failureStreaks.first(where: { $0.hasServed && $0.length > bound }) {
-      return Finding(violated: "recovers", detail: streak.sentence, cause: streak.lastError ?? "")
+      return Finding(violated: "recovers", detail: streak.sentence, clues: [.message(streak.lastError ?? "")])
     }
     guard whole.outcome == .passed else { return whole }
     for part in targets where part.isServer {

@@ -96,7 +96,7 @@ struct ExpectationEvaluator {
     let name = Scenario.Expectation.noLeaks.name
     let report = processes?.settling?.leaks ?? LeakReport()
     if let leak = report.leaks.first {
-      return Finding(violated: name, detail: leak.sentence, cause: "\(leak.host) \(leak.resource)")
+      return Finding(violated: name, detail: leak.sentence, clues: [.node(leak.host), .name(leak.resource)])
     }
     guard !report.checkedHosts.isEmpty else {
       let detail = "not checked: no program kept running through \(LeakReport.minFaults) faults"
@@ -166,7 +166,7 @@ struct ExpectationEvaluator {
       case nil: (.inconclusive, "not checked: the run ended before the settle phase")
       }
     var finding = Finding(name: "eventually", outcome: outcome, detail: detail)
-    finding.symptom = Symptom(finding.name, name: check.shortName)
+    finding.symptom = Symptom(finding.name, [.name(check.shortName)])
     return finding
   }
 
@@ -372,9 +372,7 @@ extension EventualCheck {
       case .shell(let line): line
       case .words(let words): words.joined(separator: " ")
       }
-    var digest = Digest()
-    digest.fold(bytes: Array(text.utf8))
     let program = text.split(separator: " ").first?.split(separator: "/").last ?? ""
-    return "\(program) \(digest.hexadecimal.prefix(4))"
+    return "\(program) \(Symptom.hash(of: text))"
   }
 }

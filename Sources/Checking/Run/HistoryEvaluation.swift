@@ -79,7 +79,9 @@ struct HistoryEvaluation {
       return found(.inconclusive, "not checked: the history is not valid")
     }
     switch anomalies.verdict(on: isolationCriterion) {
-    case .violated(let proofs): return found(.violated, "\(proofs[0].name): \(proofs[0].brief)")
+    case .violated(let proofs):
+      let detail = "\(proofs[0].name): \(proofs[0].brief)"
+      return Finding(violated: isolationCriterion.name, detail: detail, clues: [.name(proofs[0].name)])
     case .inconclusive(let inconclusiveReason): return found(.inconclusive, inconclusiveReason)
     case .passed where !hasContention:
       return found(

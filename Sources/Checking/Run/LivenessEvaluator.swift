@@ -43,7 +43,8 @@ struct LivenessEvaluator {
       let detail =
         "at \(HumanFormat.moment(exit.at.nanoseconds)), \(clients.recording.processes[exit.process]) \(exit.detail). "
         + "Without faults, it keeps running"
-      failures.insert(.init(.workerKeepsRunning, detail, cause: clients.recording.processes[exit.process]), at: 0)
+      failures.insert(
+        .init(.workerKeepsRunning, detail, clues: [.node(clients.recording.processes[exit.process])]), at: 0)
     }
     var reported: Set<String> = []
     let findings = failures.map { finding(for: $0, report, worksWithoutFaults: baseline?.isComplete == true) }
@@ -60,7 +61,7 @@ struct LivenessEvaluator {
     }
     let misconfiguration = failure.hasWorked || worksWithoutFaults ? nil : "it never worked, so check the scenario"
     guard let alternativeCause = failure.alternativeCause ?? actionCause(of: failure) ?? misconfiguration else {
-      return Finding(violated: failure.check.rawValue, detail: failure.detail, cause: failure.cause)
+      return Finding(violated: failure.check.rawValue, detail: failure.detail, clues: failure.clues)
     }
     return Finding(
       name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(alternativeCause))")

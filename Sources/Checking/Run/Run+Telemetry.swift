@@ -66,7 +66,7 @@ extension RunResult {
   private var failures: [Failure] {
     violations.map { Failure(name: "\($0.invariant)", detail: $0.detail, at: $0.at, process: $0.process) }
       + findings.filter { $0.outcome == .violated && $0.name != "safety" }.map { finding in
-        if let proof, finding.detail.hasPrefix(proof.name) {
+        if let proof, finding.symptom == Symptom(finding.name, [.name(proof.name)]) {
           return Failure(
             name: finding.name, detail: finding.detail, at: failedAt ?? end, process: nil,
             operations: proof.operations.map(\.number))

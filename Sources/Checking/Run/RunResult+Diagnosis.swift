@@ -60,16 +60,16 @@ private struct LossSearch {
   }
 
   /// The last data loss in each file before the failure, most recent first.
-  private var losses: [(subject: String, sentence: String, at: Instant)] {
+  private var losses: [(loss: LostChange, at: Instant)] {
     let failure = best.failedAt ?? best.end
     let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted {
       $0.from > $1.from
     }
     let all = faults.flatMap { fault in
-      fault.losses.map { (subject: CrashState.Loss.subject(of: $0), sentence: $0, at: fault.from) }
+      fault.losses.map { (loss: $0, at: fault.from) }
     }
-    var seen: Set<String> = []
-    return all.filter { seen.insert($0.subject).inserted }
+    var seen: Set<LostChange.Subject> = []
+    return all.filter { seen.insert($0.loss.subject).inserted }
   }
 
   /// Describes the data losses that caused the run to fail. Returns nil if the run does not pass even when it is
@@ -80,21 +80,22 @@ private struct LossSearch {
     let needed = losses
     guard let last = needed.first else { return nil }
     let hidden = needed.count - Self.maxNamedLosses
+    let named = needed.prefix(Self.maxNamedLosses).map { "\($0.loss.subject.host): \($0.loss)" }
     return "after the power loss at \(HumanFormat.moment(last.at.nanoseconds)), with the semantics of "
       + "\(best.scenario.fileSystem.rawValue), "
-      + needed.prefix(Self.maxNamedLosses).map(\.sentence).joined(separator: "; ")
+      + named.joined(separator: "; ")
       + (hidden > 0 ? "; and \(hidden) more" : "") + "; the run passes if nothing is lost"
   }
 
   /// Finds a minimal set of lost disk changes that still causes the failure, using delta debugging (Zeller and
   /// Hildebrandt, 2002).
   private mutating func minimize() throws(Interrupted) {
-    var subjects = losses.map(\.subject)
+    var subjects = losses.map(\.loss.subject)
     // An error often names the damaged file. Trying that file first saves most of the runs.
     let error = best.violations.first?.detail ?? best.findings.first { $0.outcome == .violated }?.detail ?? ""
     let words = Set(error.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) })
     let suspects = subjects.filter { subject in
-      let fileName = subject.split { $0 == " " || $0 == "/" }.last
+      let fileName = subject.change.path.split { $0 == " " || $0 == "/" }.last
       return fileName.map(words.contains) ?? false
     }
     if !suspects.isEmpty, suspects != subjects, case let result = try run(losing: suspects),
@@ -119,7 +120,7 @@ private struct LossSearch {
     }
   }
 
-  private mutating func run(losing subjects: [String]) throws(Interrupted) -> RunResult {
+  private mutating func run(losing subjects: [LostChange.Subject]) throws(Interrupted) -> RunResult {
     runs += 1
     var run = Run(best.scenario.changed { $0.allowedLosses = Set(subjects) }, seed: best.seed, telemetry: .off)
     run.requiredFaults = .none

@@ -53,6 +53,7 @@ extension RunResult {
     summary.nondeterminismReason = nondeterminismReason
     summary.approximations = approximations
     summary.verification = recovery?.sentence
+    summary.pinnedChoices = scenario.choices.isEmpty ? nil : scenario.choices.count
     summary.restarts = recovery?.restarts(names: recording.processes) ?? []
     summary.replay = replay
     return summary

@@ -29,18 +29,15 @@ extension RunResult {
   }
 
   private func symptom(of violation: Violation) -> Symptom {
-    let invariant = violation.invariant.description
+    var symptom = Symptom(violation.invariant.description, violation.clues)
     // The messages of a workload contain values and counts that change whenever an operation is removed.
-    guard proof == nil else { return Symptom(invariant) }
-    guard startedFiles == nil else { return Symptom(invariant: invariant, ofProcess: violation.detail) }
-    var symptom = Symptom(invariant)
+    guard proof == nil, startedFiles == nil else { return symptom }
     symptom.variant = "\(violatorRole): \(violation.detail.withoutNumbers)"
     return symptom
   }
 
   private func symptoms(of check: Finding) -> [Symptom] {
     if check.name == "linearizable", !registerSymptoms.isEmpty { return registerSymptoms }
-    if let proof, check.detail.hasPrefix(proof.name) { return [Symptom(check.name, name: proof.name)] }
     if check.isAboutLiveness, let exit = loopingExit { return [exit] }
     var symptom = check.symptom ?? Symptom(check.name)
     // A failure that also occurs without faults is a different bug.
@@ -51,7 +48,7 @@ extension RunResult {
 
   /// The symptom of each exit that did not end the run, because `Scenario.allowedExits` lists it.
   package var allowedExits: [Symptom] {
-    (recovery?.exits ?? []).map { Symptom(invariant: "process-runs", ofProcess: $0.detail) }
+    (recovery?.exits ?? []).map { Symptom("process-runs", $0.clues) }
       .filter { scenario.allowedExits.contains(where: $0.matches) }
   }
 
@@ -63,16 +60,25 @@ extension RunResult {
   /// The key by which campaigns group this run with similar ones; nil if the run passed.
   package var groupID: String? {
     guard verdict != .pass else { return nil }
-    return symptoms.first?.id ?? Symptom("inconclusive", message: inconclusiveReason).id
+    if let symptom = symptoms.first { return symptom.id }
+    if let check = inconclusiveCheck { return Symptom("inconclusive", [.name(check.name)]).id }
+    // A fault that the disk budget has limited is ineffective too, but not because of the program.
+    let idleFault = recording.faults.first(where: \.wasIneffective)
+    let hadNoEffect = stop == .reached && idleFault?.effects[FaultRecord.Effect.disksSpared.rawValue] == 0
+    return hadNoEffect ? Symptom.faultWithoutEffect.id : Symptom("inconclusive").id
+  }
+
+  /// The check that says most about why the run is inconclusive.
+  private var inconclusiveCheck: Finding? {
+    let checks = findings.filter { $0.outcome == .inconclusive }
+    let outage = checks.first { [Finding.liveness, Finding.service].contains($0.name) }
+    // If the run ended early, only the last finding gives the reason.
+    return outage ?? (stop == .reached ? checks.first : checks.last)
   }
 
   /// The most informative reason why the run is inconclusive.
   package var inconclusiveReason: String {
-    let reasons = findings.filter { $0.outcome == .inconclusive }
-    let outage = reasons.first { [Finding.liveness, Finding.service].contains($0.name) }
-    // If the run ended early, only the last finding gives the reason.
-    let reason = outage ?? (stop == .reached ? reasons.first : reasons.last)
-    if let reason { return "\(reason.name): \(reason.detail)" }
+    if let check = inconclusiveCheck { return "\(check.name): \(check.detail)" }
     if stop != .reached { return "the run did not end" }
     let hasSuccess = recording.history.contains { $0.kind == .outcome(.ok) }
     return hasSuccess || recording.history.isEmpty

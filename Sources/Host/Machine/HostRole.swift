@@ -103,9 +103,9 @@ struct StepObservations {
   var scrapes: [Scrape] = []
   var spans: [Value] = []
   /// The result of each completed health check: the failure reason, or nil if it passed.
-  var health: [String?] = []
+  var health: [FailureReason?] = []
   /// The reason and description of the server's exit, if it exited and will be restarted.
-  var exit: (reason: ProcessExit.Reason, detail: String)?
+  var exit: (reason: ProcessExit.Reason, detail: String, clues: [Clue])?
   /// A description of how the host's command exited, if it exited and will not be restarted.
   var finish: String?
   var hasStartedServer = false

@@ -94,7 +94,8 @@ package struct MachineChecker: ProgramChecker {
     let detail = "\(host.cluster.names[process]) \(host.secrets.sanitized(failure.detail))"
     switch failure.cause {
     case .program(let invariant):
-      report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
+      let clues = failure.clues.map { $0.mappingText(host.secrets.sanitized) }
+      report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail, clues: clues)
     case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
     case .limit(let limit): report.hit(limit: limit, at: now, detail)
     }

@@ -109,8 +109,10 @@ extension MachineHost {
     observer.observations.append(.progress(secrets.sanitized(name), score: score))
   }
 
-  /// Logs a message from the simulator. Unlike program output, the message is never quoted in a verdict.
-  func note(_ text: String) { effects.append(.output("(\(secrets.sanitized(text)))", isHighlighted: true)) }
+  /// Logs a line from the simulator. Unlike program output, it is never taken for the reason of an exit.
+  func announce(_ line: String) { effects.append(.output(secrets.sanitized(line), isHighlighted: true)) }
+
+  func note(_ text: String) { announce("(\(text))") }
 
   func log(_ line: String, isHighlighted: Bool = false) throws {
     let line = secrets.sanitized(line)
@@ -137,7 +139,7 @@ extension MachineHost {
       let isAllowed = crash.isAllowed(by: allowed) || crash.isAbort && hasDiskError
       let refused = dispensableCalls.suspect(in: process)
       let failure = isAllowed ? nil : output.recent.failure(after: crash, and: refused, at: clock)
-      try log("(\(crash.description))", isHighlighted: true)
+      note(crash.description)
       if let failure, !configuration.allows(failure) { throw failure }
     }
     return crashes.contains(where: \.endsProgram)
@@ -152,9 +154,9 @@ extension MachineHost {
   ) throws {
     let failure = failure(after: end, of: process, subject: subject)
     guard isAllowed || hasDiskError || configuration.allows(failure), end.limit == nil else { throw failure }
-    let detail = isWorkDone ? "\(end)" : failure.detail
-    stepObservations.exit = (isWorkDone ? .workDone : hasDiskError ? .diskError : .failure, detail)
-    try log("(the process \(end))", isHighlighted: true)
+    let (detail, clues) = isWorkDone ? ("\(end)", [end.clue]) : (failure.detail, failure.clues)
+    stepObservations.exit = (isWorkDone ? .workDone : hasDiskError ? .diskError : .failure, detail, clues)
+    note("the process \(end)")
     throw AllowedExit()
   }
 

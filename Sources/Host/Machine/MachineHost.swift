@@ -163,11 +163,11 @@ final class MachineHost: @unchecked Sendable {
     output.beginIncarnation()
     lastError = nil
     network.failedAttempt = nil
-    try applyPendingDamages()
+    applyPendingDamages()
     history.recordStart(at: clock)
   }
 
-  private func applyPendingDamages() throws {
+  private func applyPendingDamages() {
     for (damage, seed, fault) in diskCondition.takePendingDamages() {
       for number in 0..<UInt64(damage.records) {
         var sentence = disk?.damage(damage, seed: seed &+ number)
@@ -177,7 +177,7 @@ final class MachineHost: @unchecked Sendable {
         guard let sentence else { break }
         diskCondition.recordDamage()
         observer.notifications.append(.damaged(by: fault))
-        try log("(\(sentence))", isHighlighted: true)
+        note(sentence)
       }
     }
   }
@@ -202,16 +202,18 @@ final class MachineHost: @unchecked Sendable {
 
   func holdThread() -> Bool { role != nil && virtual?.holdThread() == true }
 
-  /// Applies a power loss to the disk after the processes have terminated. Returns a description of each data loss.
-  func losePower(keeping survival: Survival, at time: Instant) -> [String] {
+  /// Applies a power loss to the disk after the processes have terminated. Returns the lost changes.
+  func losePower(keeping survival: Survival, at time: Instant) -> [LostChange] {
     _ = end(losesPower: true)
     history.recordPowerLoss()
     disk?.clock = time
     defer { crashDump.copy(disk, as: "disk-after-crash") }
     guard let disk else { return [] }
-    let mayLose = configuration.lossFilter(forHostNamed: name)
-    return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: lifecycle.isInUse($0), mayLose: mayLose) }
-      + disk.losePower(keeping: survival, mayLose: mayLose)
+    let allowed = configuration.allowedLosses
+    return disk.shared.flatMap {
+      $0.losePower(keeping: survival, of: name, isInUse: lifecycle.isInUse($0), allowed: allowed)
+    }
+      + disk.losePower(keeping: survival, of: name, allowed: allowed)
   }
 
   /// Kills all processes, and returns the packets that close their connections.
@@ -369,9 +371,7 @@ final class MachineHost: @unchecked Sendable {
     // Accessing `wall` makes the simulation record the clock read.
     if turn.readsWall { _ = context.wall }
     if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskCondition.recordError(at: clock) }
-    for note in exchange(&observer.notes, with: []) {
-      effects.append(.output(secrets.sanitized(note), isHighlighted: true))
-    }
+    for note in exchange(&observer.notes, with: []) { announce(note) }
     for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
     for token in disk?.takeSyncs(of: turn) ?? [] {
       effects.append(.replace(FileID(0), with: DirectoryRecord()))

@@ -149,7 +149,7 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     hosts[process].disk?.end(token, outcome)
   }
 
-  func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [String] {
+  func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [LostChange] {
     hosts[process].losePower(keeping: survival, at: time)
   }
 

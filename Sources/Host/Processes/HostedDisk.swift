@@ -126,13 +126,18 @@ package final class HostedDisk {
     syncs = [:]
   }
 
-  /// Applies a power loss to the files, and returns a description of each lost change.
-  package func losePower(keeping survival: Survival, mayLose: ((String) -> Bool)? = nil) -> [String] {
+  /// Applies a power loss to the files, and returns the lost changes.
+  ///
+  /// - Parameter allowed: the only changes that may be lost; nil for all.
+  package func losePower(
+    keeping survival: Survival, of host: String = "", volume: String? = nil, allowed: Set<LostChange.Subject>? = nil
+  ) -> [LostChange] {
     guard let current = model else { return [] }
-    let state = current.crash(keeping: survival, base: directory.base, mayLose: mayLose)
+    let scope = LostChange.Scope(host: host, volume: volume, base: directory.base)
+    let state = current.crash(keeping: survival, in: scope, allowed: allowed)
     directory.change(from: current, to: state)
     makeDurable()
-    return state.losses.map(\.sentence)
+    return state.losses
   }
 
   /// Returns the disk states that a process crash or a power loss could leave at this moment.

@@ -1,3 +1,4 @@
+import FaultlineNode
 import Foundation
 
 /// A machine that runs unmodified programs in turns. In each turn, the programs run until they all block.
@@ -90,6 +91,14 @@ package enum ProcessEnd: Equatable, CustomStringConvertible {
     case .blocked(let call): "waiting in \(call)"
     case .exceeded(let limit): "the \(limit) of a node"
     case .killedOutside: "the host"
+    }
+  }
+
+  package var clue: Clue {
+    switch self {
+    case .exited(let code): .exitCode(code)
+    case .killed(let signal): .signal(signal)
+    case .computeTimeout, .blocked, .exceeded, .killedOutside: .kind("limit")
     }
   }
 

@@ -1,3 +1,5 @@
+import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import Foundation
 
@@ -15,9 +17,11 @@ package struct ProcessFailure: Error, Sendable {
   package let cause: Cause
   /// A description of the failure. Messages append it to the host name to form a sentence.
   package let detail: String
+  package private(set) var clues: [Clue] = []
 
-  package init(violating invariant: StaticString, _ detail: String) {
+  package init(violating invariant: StaticString, _ detail: String, clues: [Clue] = []) {
     cause = .program(invariant: invariant)
+    self.clues = clues
     self.detail = detail
   }
 
@@ -68,6 +72,8 @@ package struct ProcessCrash: Sendable {
 
   /// A description such as `python3 died of SIGSEGV`, or the first line of the sanitizer report.
   package let description: String
+  /// The signal, or the whole first line of the report.
+  let clue: Clue
   /// The signal that killed the process, or nil if the crash was detected from a sanitizer report.
   let signal: Int32?
   /// Whether the program's main process crashed, which terminates the whole program.
@@ -77,6 +83,7 @@ package struct ProcessCrash: Sendable {
   init?(of process: String, signal: Int32, isMain: Bool) {
     guard let name = Self.signals[signal] else { return nil }
     description = "\(process) died of \(name)"
+    clue = .signal(signal)
     self.signal = signal
     endsProgram = isMain
   }
@@ -89,6 +96,7 @@ package struct ProcessCrash: Sendable {
     }
     guard mayMatch, Self.report.matches(line) else { return nil }
     description = String(line.prefix(300))
+    clue = .message(line)
     signal = nil
     endsProgram = false
   }
@@ -111,6 +119,10 @@ package struct RecentOutput: Sendable {
   private static let maxAgeAtCrash = Nanoseconds.milliseconds(500)
   /// The time before an exit in which any line may give its reason.
   private static let maxAgeOfLastWords = Nanoseconds.milliseconds(1)
+  /// The number of lines before the reason for an exit, and after it, that can belong to the same message.
+  private static let maxAdjacentLines = 3
+  /// The length of the beginning of a line that is searched for a reason, and quoted.
+  private static let maxQuotedLength = 400
 
   private var lines: ArraySlice<(text: String, at: Instant)> = []
 
@@ -146,19 +158,48 @@ package struct RecentOutput: Sendable {
   )
   private static let likelyReason = TextPattern(
     known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)
+  /// Matches the beginning of a log record or a stack frame, neither of which continues the line before it.
+  private static let newRecord = TextPattern(
+    known: #"^[\d\[{\t]|^[A-Z]\d{4} |^\w+=|^\s+(?:at |from |File |\d+: |#\d)|^stack backtrace"#)
 
-  /// Returns the line of output that most likely explains why the process terminated, followed by the last line of
-  /// output if that is a different line.
-  private func reason(since start: Instant) -> [String] {
-    let recent = lines.filter { $0.at >= start }.map { String($0.text.prefix(400)) }
-    let informative = recent.filter { !Self.noise.matches($0) }
+  private func quotation(_ index: Int) -> String { String(lines[index].text.prefix(Self.maxQuotedLength)) }
+
+  private func statesError(_ index: Int) -> Bool {
+    Self.certainReason.matches(quotation(index)) || Self.likelyReason.matches(quotation(index))
+  }
+
+  /// Returns the index of the line that most likely explains why the process terminated, followed by that of the last
+  /// line if that is a different one.
+  private func reason(since start: Instant) -> [Int] {
+    let recent = lines.indices.filter { lines[$0].at >= start }
+    let informative = recent.filter { !Self.noise.matches(quotation($0)) }
     guard let last = informative.last ?? recent.last else { return [] }
     // A long report may follow a clear error message, as after a Redis crash.
     let best =
-      informative.last(where: Self.certainReason.matches)
-      ?? informative.suffix(50).last(where: Self.likelyReason.matches)
-    guard let best, best != last else { return [last] }
+      informative.last { Self.certainReason.matches(quotation($0)) }
+      ?? informative.suffix(50).last { Self.likelyReason.matches(quotation($0)) }
+    guard let best, quotation(best) != quotation(last) else { return [last] }
     return [best, last]
+  }
+
+  /// Returns a line, followed by the other lines of its message: the errors that led to it, and its continuation.
+  /// The line alone may say no more than `startup failed` or `panicked at main.rs`.
+  private func message(at index: Int) -> [String] {
+    func isAdjacent(_ other: Int) -> Bool {
+      let pause = lines[max(index, other)].at - lines[min(index, other)].at
+      return pause <= Self.maxAgeOfLastWords && abs(other - index) <= Self.maxAdjacentLines
+    }
+    let causes = (lines.startIndex..<index).reversed().prefix {
+      isAdjacent($0) && statesError($0) && !Self.noise.matches(quotation($0))
+    }
+    let continuation = (index + 1..<lines.endIndex).prefix {
+      let unindented = String(quotation($0).drop(while: \.isWhitespace))
+      return isAdjacent($0) && !Self.newRecord.matches(quotation($0)) && !Self.noise.matches(unindented)
+    }
+    let message = ([index] + Array(causes) + Array(continuation)).map { lines[$0].text }
+    // Retries repeat an error any number of times.
+    var seen: Set<[String]> = []
+    return message.filter { seen.insert(Symptom.significantWords(in: $0)).inserted }
   }
 
   /// Hints to show when a program's error message matches `pattern`. `limit` names the Faultline limitation that
@@ -201,12 +242,14 @@ package struct RecentOutput: Sendable {
   package func failure(after crash: ProcessCrash, and rejected: RejectedCall?, at now: Instant) -> ProcessFailure {
     guard crash.signal != nil else {
       return ProcessFailure(
-        violating: "no-defect-is-reported", "reported “\(crash.description)”; see output.log for the report")
+        violating: "no-defect-is-reported", "reported “\(crash.description)”; see output.log for the report",
+        clues: [crash.clue])
     }
     // Only an abort can result from a rejected call. Other signals indicate bugs, regardless of earlier calls.
     let rejected = crash.isAbort ? rejected : nil
     return failure(
-      ["had a process that crashed: \(crash.description)"], rejected, hints: [], within: Self.maxAgeAtCrash, of: now
+      crash.clue, ["had a process that crashed: \(crash.description)"], rejected, hints: [],
+      within: Self.maxAgeAtCrash, of: now
     )
   }
 
@@ -223,22 +266,26 @@ package struct RecentOutput: Sendable {
   ) -> ProcessFailure {
     let sentences = [subject + end.description] + remarks
     if let limit = end.limit { return ProcessFailure(limit: limit, sentences[0]) }
-    return failure(sentences, rejected, hints: isIsolated ? Self.hints : [], within: Self.maxAge, of: now)
+    return failure(end.clue, sentences, rejected, hints: isIsolated ? Self.hints : [], within: Self.maxAge, of: now)
   }
 
   private func failure(
-    _ first: [String], _ rejected: RejectedCall?, hints: [(pattern: TextPattern, limit: String?, sentence: String)],
+    _ ending: Clue, _ first: [String], _ rejected: RejectedCall?,
+    hints: [(pattern: TextPattern, limit: String?, sentence: String)],
     within age: Nanoseconds, of now: Instant
   ) -> ProcessFailure {
     let isRecent = lines.last.map { now - $0.at <= Self.maxAgeOfLastWords } ?? false
     var sentences = first
+    var clues = [ending]
     let reason = reason(since: now - age)
-    if !reason.isEmpty {
-      // The symptom of the failure includes the line only if the program wrote it as the reason for its exit.
-      let isRelated = isRecent || Self.certainReason.matches(reason[0]) || Self.likelyReason.matches(reason[0])
+    if let best = reason.first {
+      let isRelated = isRecent || statesError(best)
       sentences.append(
         (isRelated ? "It wrote " : "Earlier, it wrote ")
-          + reason.map { "“\($0)”" }.joined(separator: ", and finally "))
+          + reason.map { "“\(quotation($0))”" }.joined(separator: ", and finally "))
+      // Only an exit and an abort are deliberate. Before other signals, the last line of output is arbitrary.
+      let isDeliberate = if case .signal(let number) = ending { number == SIGABRT } else { true }
+      if isDeliberate { clues += message(at: best).map { isRelated ? Clue.message($0) : .earlierMessage($0) } }
     }
     var limit: String?
     if let rejected, rejected.isRecent {
@@ -246,11 +293,14 @@ package struct RecentOutput: Sendable {
       sentences.append(
         "It had just called \(rejected.name) in a way that is not supported on virtual time")
     }
-    if limit == nil, let line = reason.first, let hint = hints.first(where: { $0.pattern.matches(line) }) {
+    if limit == nil, let line = reason.first.map(quotation),
+      let hint = hints.first(where: { $0.pattern.matches(line) })
+    {
       limit = hint.limit
       sentences.append(hint.sentence)
     }
     let detail = sentences.joined(separator: ". ")
-    return limit.map { ProcessFailure(limit: $0, detail) } ?? ProcessFailure(violating: "process-runs", detail)
+    return limit.map { ProcessFailure(limit: $0, detail) }
+      ?? ProcessFailure(violating: "process-runs", detail, clues: clues)
   }
 }

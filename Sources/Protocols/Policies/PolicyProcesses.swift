@@ -1,5 +1,6 @@
 import FaultlineControlLoop
 import FaultlineLanguage
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineSystem
 import Foundation
@@ -10,8 +11,8 @@ package final class PolicyProcesses: @unchecked Sendable {
   package typealias Response = Result<String, PolicyError>
   private typealias Transcript = [(request: String, response: String)]
 
-  /// The words with which `checkAtEnd` reports a policy that uses host randomness.
-  package static let nondeterminismReport = "is not deterministic"
+  /// The clue with which `checkAtEnd` reports a policy that uses host randomness.
+  package static let nondeterminism = Clue.kind("nondeterministic")
   /// The number of processes that `verify` replays in each run because of their rare responses.
   private static let unusualProcesses = 3
   /// The number of further processes that `verify` replays, so that decoys with rare responses protect no others.
@@ -118,17 +119,19 @@ package final class PolicyProcesses: @unchecked Sendable {
   /// With `verify`, also checks that the processes used only their own requests.
   ///
   /// - Returns: the reason why the policy fails; nil if it passes.
-  package func checkAtEnd() -> String? {
+  package func checkAtEnd() -> FailureReason? {
     guard recordedResponses == nil else { return nil }
     let isUnused = transcripts.isEmpty
     do {
       if isUnused { try start().checkReadsInput() }
       // A process that is still alive could pass on what it saw to a replay, for example through file locks.
       if command.isVerified { endAll() }
-      for transcript in transcriptsToVerify { try verify(transcript) }
+      for transcript in transcriptsToVerify {
+        if let failure = try verify(transcript) { return failure }
+      }
       return nil
     } catch {
-      return "The policy \(name) \(isUnused ? "was never called, and " : "")\(error)"
+      return FailureReason("The policy \(name) \(isUnused ? "was never called, and " : "")\(error)", [])
     }
   }
 
@@ -147,17 +150,20 @@ package final class PolicyProcesses: @unchecked Sendable {
     return (ranked.prefix(Self.unusualProcesses) + others.prefix(Self.sampledProcesses)).map { used[$0] }
   }
 
-  private func verify(_ transcript: Transcript) throws(PolicyError) {
+  private func verify(_ transcript: Transcript) throws(PolicyError) -> FailureReason? {
     let replayed = try replay(transcript)
-    guard let index = transcript.indices.first(where: { transcript[$0].response != replayed[$0] }) else { return }
+    guard let index = transcript.indices.first(where: { transcript[$0].response != replayed[$0] }) else {
+      return nil
+    }
     let difference =
       "it returned \(quoted(transcript[index].response, limit: 200)) in the run, and "
       + "\(quoted(replayed[index], limit: 200)) when its requests were replayed"
     for _ in 1..<Self.confirmingReplays where try replay(transcript) != replayed {
-      throw PolicyError("\(Self.nondeterminismReport): \(difference)")
+      return FailureReason("The policy \(name) is not deterministic: \(difference)", [Self.nondeterminism])
     }
-    throw PolicyError(
-      "uses information that is not in its requests, such as a shared file or host randomness: \(difference)")
+    return FailureReason(
+      "The policy \(name) uses information that is not in its requests, such as a shared file or host randomness: "
+        + difference, [.kind("outside-information")])
   }
 
   private func replay(_ transcript: Transcript) throws(PolicyError) -> [String] {

@@ -19,27 +19,11 @@ import FaultlinePrimitives
 
 /// The state of a file system after a power loss.
 package struct CrashState: Sendable {
-  /// A file that lost data in a power loss, or a directory operation that was undone.
-  package struct Loss: Sendable {
-    /// The time of the latest lost change.
-    package let at: Instant
-    /// Whether some of the file's unsynced changes survived.
-    package let isTorn: Bool
-    /// A description of the loss, such as `the rename of a.tmp to a was undone: the directory was not synced`.
-    package let sentence: String
-
-    /// Extracts the file or operation from a loss description, omitting sizes and times.
-    package static func subject(of sentence: String) -> String {
-      let end = sentence.ranges(of: " was undone").last ?? sentence.ranges(of: " has ").last
-      return String(sentence[..<(end?.lowerBound ?? sentence.endIndex)])
-    }
-  }
-
   package fileprivate(set) var names: [FileSystem.Entry: FileSystem.Node]
   /// The surviving content of the files that had unsynced changes. All other files keep their durable content.
   package fileprivate(set) var contents: [FileSystem.Node: SparseBytes] = [:]
   /// The file data and directory operations that were lost, most recent first.
-  package fileprivate(set) var losses: [Loss] = []
+  package fileprivate(set) var losses: [LostChange] = []
   /// A hash of the changes that survived the crash. Two crash states of a file system have equal hashes if the same
   /// changes survived, regardless of when the crashes occurred.
   package fileprivate(set) var identity: UInt64
@@ -77,45 +61,47 @@ extension FileSystem {
 
   /// Returns the state that a power loss would leave now.
   ///
-  /// - Parameters:
-  ///   - base: a path prefix to omit from messages, such as `data/`.
-  ///   - mayLose: receives the description of each loss, and returns false to keep that data instead.
-  package func crash(keeping survival: Survival, base: String = "", mayLose: ((String) -> Bool)? = nil)
+  /// - Parameter allowed: the only changes that may be lost; nil for all.
+  package func crash(
+    keeping survival: Survival, in scope: LostChange.Scope = .init(), allowed: Set<LostChange.Subject>? = nil
+  )
     -> CrashState
   {
     var system = self
     system.writeBack()
-    let state = system.state(keeping: survival, base)
-    return mayLose.map { system.reduced(state, base, to: $0) } ?? state
+    let state = system.state(keeping: survival, scope)
+    return allowed.map { system.reduced(state, scope, to: $0) } ?? state
   }
 
-  private func state(keeping survival: Survival, _ base: String) -> CrashState {
+  private func state(keeping survival: Survival, _ scope: LostChange.Scope) -> CrashState {
     var chooser = SurvivalChooser(survival: survival)
-    var state = state(by: &chooser, base)
+    var state = state(by: &chooser, scope)
     guard case .part = survival, !isClean else { return state }
     // With few changes, a random state often equals `.nothing` or `.everything`, so retry a few times.
     let ends = [Survival.nothing, .everything].map { survival in
       var chooser = SurvivalChooser(survival: survival)
-      return self.state(by: &chooser, base)
+      return self.state(by: &chooser, scope)
     }
     for _ in 0..<6 where ends.contains(where: { $0.names == state.names && $0.contents == state.contents }) {
-      state = self.state(by: &chooser, base)
+      state = self.state(by: &chooser, scope)
     }
     return state
   }
 
-  /// Restricts a crash state to the losses that `mayLose` accepts. In a journaling file system, losing a journal
+  /// Restricts a crash state to the allowed losses. In a journaling file system, losing a journal
   /// record also loses all later records.
-  private func reduced(_ full: CrashState, _ base: String, to mayLose: (String) -> Bool) -> CrashState {
-    let lost = full.lostRecords.filter { loss(ofRecord: $0, base).map { mayLose($0.sentence) } ?? false }
+  private func reduced(_ full: CrashState, _ scope: LostChange.Scope, to allowed: Set<LostChange.Subject>)
+    -> CrashState
+  {
+    let lost = full.lostRecords.filter { loss(ofRecord: $0, scope).map { allowed.contains($0.subject) } ?? false }
     let kept =
       rules.hasJournal
       ? Array(0..<(lost.first ?? journal.count)) : withPrerequisites(journal.indices.filter { !lost.contains($0) })
     var state = CrashState(names: durableNames, identity: 0)
     for (entry, node) in kept.flatMap({ journal[$0].entries }) { state.names[entry] = node }
     for (node, survivingContent) in full.contents.sorted(by: { $0.key < $1.key }) {
-      if let file = files[node], let loss = loss(of: node, file, leaving: survivingContent, base),
-        mayLose(loss.sentence)
+      if let file = files[node], let loss = loss(of: node, file, leaving: survivingContent, scope),
+        allowed.contains(loss.subject)
       {
         state.contents[node] = survivingContent
         state.losses.append(loss)
@@ -123,11 +109,11 @@ extension FileSystem {
         state.contents[node] = content(of: node)
       }
     }
-    state.losses += lost.compactMap { loss(ofRecord: $0, base) }
+    state.losses += lost.compactMap { loss(ofRecord: $0, scope) }
     return state
   }
 
-  private func state(by chooser: inout SurvivalChooser, _ base: String) -> CrashState {
+  private func state(by chooser: inout SurvivalChooser, _ scope: LostChange.Scope) -> CrashState {
     var state = CrashState(names: durableNames, identity: identity ?? 0)
     let kept =
       rules.hasJournal
@@ -148,24 +134,24 @@ extension FileSystem {
       let (content, identity) = survivingContent(of: file, node, forced: flushed[node] ?? 0, limit: limit, &chooser)
       state.contents[node] = content
       state.identity &+= identity
-      if named.contains(node), let loss = loss(of: node, file, leaving: content, base) { state.losses.append(loss) }
+      if named.contains(node), let loss = loss(of: node, file, leaving: content, scope) {
+        state.losses.append(loss)
+      }
     }
     state.lostRecords = Set(journal.indices).subtracting(kept).sorted()
-    state.losses += state.lostRecords.compactMap { loss(ofRecord: $0, base) }
+    state.losses += state.lostRecords.compactMap { loss(ofRecord: $0, scope) }
     state.losses = state.losses.enumerated().sorted { ($0.1.at, $0.0) > ($1.1.at, $1.0) }.map(\.element)
     return state
   }
 
-  private func loss(ofRecord position: Int, _ base: String) -> CrashState.Loss? {
+  private func loss(ofRecord position: Int, _ scope: LostChange.Scope) -> LostChange? {
     let record = journal[position]
-    guard !record.summary.isEmpty else { return nil }
+    guard let change = record.change else { return nil }
     // Do not report the lost creation of a temporary file, which explains nothing.
     if record.entries.count == 1, let node = record.entries[0].node, names[record.entries[0].entry] != node {
       return nil
     }
-    let parts = record.summary.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
-    let sentence = "\(parts.joined(separator: " ")) was undone: the directory was not synced"
-    return CrashState.Loss(at: record.at, isTorn: false, sentence: sentence)
+    return LostChange(subject: scope.subject(change), at: record.at)
   }
 
   /// Returns the content of a file after a crash. First chooses the file's size, and then which version of each
@@ -233,34 +219,23 @@ extension FileSystem {
     )
   }
 
-  private func loss(of node: Node, _ file: File, leaving content: SparseBytes, _ base: String) -> CrashState.Loss? {
+  private func loss(of node: Node, _ file: File, leaving content: SparseBytes, _ scope: LostChange.Scope)
+    -> LostChange?
+  {
     let current = self.content(of: node)
     let pages = content.pages(differingFrom: current)
     guard content.size != current.size || !pages.isEmpty else { return nil }
-    let isOld = content.size == file.durable.size && content.pages(differingFrom: file.durable).isEmpty
-    let size = HumanFormat.count(UInt64(content.size))
-    let whole = HumanFormat.count(UInt64(current.size), "byte")
-    let detail: String
-    if content.size > current.size {
-      detail = "has \(HumanFormat.count(UInt64(content.size), "byte")) instead of \(current.size)"
-    } else if content.size < current.size {
-      detail = "has \(size) of \(whole)"
-    } else {
+    var damage = LostChange.Damage.size(content.size, written: current.size)
+    if content.size == current.size {
       let first =
         pages[0] * SparseBytes.pageSize
         + zip(content.page(pages[0]), current.page(pages[0])).prefix(while: ==).count
-      let kind = first < file.durable.size ? "stale data" : "zeros"
-      detail = "has \(kind) in \(HumanFormat.count(UInt64(pages.count), "page")), starting at offset \(first)"
+      damage = .pages(count: pages.count, offset: first, areZeros: first >= file.durable.size)
     }
-    let at = file.writes.last?.at ?? file.syncedAt ?? clock
-    let synced = file.syncedAt.map { "last synced at \(HumanFormat.moment($0.nanoseconds))" } ?? "never synced"
-    let cause =
-      pages.contains { file.unwritten[$0] != nil }
-      ? "an earlier sync failed" : "written at \(HumanFormat.moment(at.nanoseconds)), \(synced)"
-    let path = path(of: node)
-    return CrashState.Loss(
-      at: at, isTorn: !isOld,
-      sentence: "\(path.dropFirst(path.starts(with: base) ? base.count : 0)) \(detail); \(cause)")
+    return LostChange(
+      subject: scope.subject(.content(path: path(of: node))), at: file.writes.last?.at ?? file.syncedAt ?? clock,
+      damage: damage,
+      syncedAt: file.syncedAt, hasSyncFailed: pages.contains { file.unwritten[$0] != nil })
   }
 }
 

@@ -65,8 +65,8 @@ package struct FileSystem: Sendable {
     var unlinked: [Node] = []
     /// The files whose pending writes must reach the disk before this journal record does.
     var flushed: [Node] = []
-    /// A description such as `the rename of a.tmp to a`. Empty for a resize.
-    var summary = ""
+    /// Nil for a resize.
+    var change: FileChange?
   }
 
   /// The number of unsynced bytes above which everything is written back, as when the page cache is full.
@@ -131,12 +131,12 @@ package struct FileSystem: Sendable {
 
   /// Adds a directory entry for a node. Set `isDurable` if the entry is already on the disk.
   package mutating func link(_ node: Node, as entry: Entry, isDurable: Bool = false) {
-    record([(entry, node)], isDurable ? "" : "the creation of \(path(of: entry))")
+    record([(entry, node)], isDurable ? nil : .creation(path: path(of: entry)))
     if isDurable { commit(recordsAt: [journal.count - 1]) }
   }
 
   package mutating func unlink(_ entry: Entry) {
-    if names[entry] != nil { record([(entry, nil)], "the removal of \(path(of: entry))") }
+    if names[entry] != nil { record([(entry, nil)], .removal(path: path(of: entry))) }
   }
 
   package mutating func rename(_ old: Entry, to new: Entry, exchanges: Bool = false) {
@@ -144,15 +144,15 @@ package struct FileSystem: Sendable {
     guard node != names[new] else { return }
     let flushes = rules == .ext4 && names[new] != nil
     record(
-      [(old, exchanges ? names[new] : nil), (new, node)], "the rename of \(path(of: old)) to \(path(of: new))",
+      [(old, exchanges ? names[new] : nil), (new, node)], .rename(from: path(of: old), to: path(of: new)),
       flushing: flushes ? [node] : [])
   }
 
-  private mutating func record(_ entries: [(Entry, Node?)], _ summary: String, flushing flushed: [Node] = []) {
+  private mutating func record(_ entries: [(Entry, Node?)], _ change: FileChange?, flushing flushed: [Node] = []) {
     writeBack()
     changes += 1
     var record = Record(
-      number: changes, at: clock, entries: entries, flushed: flushed + rewritten.sorted(), summary: summary)
+      number: changes, at: clock, entries: entries, flushed: flushed + rewritten.sorted(), change: change)
     for (entry, node) in entries {
       if let old = exchange(&names[entry], with: node) {
         record.unlinked.append(old)
@@ -192,7 +192,7 @@ package struct FileSystem: Sendable {
     }
     writeBack()
     add([], at: 0, to: node, size: size, isResize: true)
-    if rules.hasJournal { record([], "", flushing: [node]) }
+    if rules.hasJournal { record([], nil, flushing: [node]) }
     // ext4 flushes a file truncated to zero on close. The model assumes that it is closed before the next record.
     if rules == .ext4, size == 0 { rewritten.insert(node) }
   }

@@ -65,7 +65,7 @@ package struct RunPage {
       if !keyEvents.isEmpty {
         html.element("h4", "Events leading to the failure")
         html.element("div id=\"course\"") { html in
-          html.table(rows: keyEvents.map { [.moment($0.at, of: story.subject(of: $0)), .text($0.text)] })
+          html.table(rows: keyEvents.map { [.moment($0.at, of: $0.subject), .text($0.text)] })
         }
       }
       if let smallest = record.smallest {

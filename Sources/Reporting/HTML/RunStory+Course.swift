@@ -5,20 +5,24 @@ extension RunStory {
   /// An event that may help to explain the failure.
   package struct KeyEvent: Hashable, Sendable {
     package var at: Int64
-    package var text: String
-  }
+    /// The process whose state is shown if the event is selected.
+    var subject: String?
+    var kind = Kind.other
+    var clause: String
+    /// The term that the subject has after a change of its role.
+    var term: String?
 
-  /// Returns the first process that an event mentions. Selecting the event shows that process's state.
-  func subject(of keyEvent: KeyEvent) -> String? {
-    keyEvent.text.split { !$0.isLetter && !$0.isNumber }.lazy.map(String.init).first {
-      record.processes.contains($0)
-    }
+    enum Kind { case preVote, election, other }
+
+    package var text: String { clause + (term.map { ", term \($0)" } ?? "") }
   }
 
   func findKeyEvents() -> [KeyEvent] {
     guard let moment else { return [] }
     let highlights = record.output.lines.filter(\.isHighlighted).map {
-      KeyEvent(at: $0.at.nanoseconds, text: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
+      KeyEvent(
+        at: $0.at.nanoseconds, subject: record.processes[$0.process],
+        clause: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
     }
     var faults = faultEvents.filter { $0.at <= moment }
     var others = (highlights + roleEvents + linkEvents() + controlLoopEvents).filter { $0.at <= moment }
@@ -28,7 +32,9 @@ extension RunStory {
       // explain nothing, unless a fault was still active then.
       let earlier = (explanation.order + explanation.around).sorted { $0.call_ns < $1.call_ns }
       proof = (Self.ends(of: earlier, maxCount: 2 * Self.maxEvents) + [explanation.operation]).map {
-        KeyEvent(at: $0.call_ns, text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
+        KeyEvent(
+          at: $0.call_ns, subject: $0.process,
+          clause: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
       }
       let first = proof.map(\.at).min() ?? 0
       let begin =
@@ -40,8 +46,8 @@ extension RunStory {
     }
     others = Self.inOrder(others)
     // Pre-votes are relevant only if no election followed them.
-    if let election = others.lastIndex(where: { $0.text.contains(" leader") || $0.text.contains("an election") }) {
-      others = others.indices.filter { $0 > election || !others[$0].text.contains("starts a pre-vote") }.map {
+    if let election = others.lastIndex(where: { $0.kind == .election }) {
+      others = others.indices.filter { $0 > election || others[$0].kind != .preVote }.map {
         others[$0]
       }
     }
@@ -53,7 +59,7 @@ extension RunStory {
     var collected = Self.inOrder(faults + others.suffix(room) + proof)
     for violation in summary.violations.prefix(3) {
       collected.append(
-        KeyEvent(at: violation.atNS, text: "\(violation.invariant) is violated"))
+        KeyEvent(at: violation.atNS, clause: "\(violation.invariant) is violated"))
     }
     return collected
   }
@@ -86,13 +92,14 @@ extension RunStory {
 
   private var faultEvents: [KeyEvent] {
     record.faultIntervals.flatMap { interval -> [KeyEvent] in
-      let begin = KeyEvent(at: interval.from, text: "↯ \(interval.action)")
+      let host = interval.hosts.first.map { record.processes[$0] }
+      let begin = KeyEvent(at: interval.from, subject: host, clause: "↯ \(interval.action)")
       guard let end = interval.until, end > interval.from else { return [begin] }
       // An overlapping occurrence of the same fault may still be active.
       let isStillActive = record.faultIntervals.contains {
         $0.action == interval.action && $0.from < end && ($0.until ?? .max) > end
       }
-      return isStillActive ? [begin] : [begin, KeyEvent(at: end, text: "\(interval.action) ends")]
+      return isStillActive ? [begin] : [begin, KeyEvent(at: end, subject: host, clause: "\(interval.action) ends")]
     }
   }
 
@@ -105,26 +112,22 @@ extension RunStory {
       let before = now[process][name]
       now[process][name] = value
       let node = trace.processes[process]
+      func add(_ kind: KeyEvent.Kind, _ predicate: String, term: String? = nil) {
+        collected.append(KeyEvent(at: at, subject: node, kind: kind, clause: "\(node) \(predicate)", term: term))
+      }
       switch (name, before, value) {
-      case ("condition", "up"?, "down"): collected.append(KeyEvent(at: at, text: "\(node) is down"))
-      case ("condition", "down"?, "up"): collected.append(KeyEvent(at: at, text: "\(node) restarts"))
-      case ("role", "leader"?, _):
-        collected.append(KeyEvent(at: at, text: "\(node) is no longer leader"))
-      case ("role", _, "leader"): collected.append(KeyEvent(at: at, text: "\(node) becomes leader"))
-      case ("role", _, "pre-candidate"):
-        collected.append(KeyEvent(at: at, text: "\(node) starts a pre-vote"))
-      case ("role", _, "candidate"): collected.append(KeyEvent(at: at, text: "\(node) starts an election"))
+      case ("condition", "up"?, "down"): add(.other, "is down")
+      case ("condition", "down"?, "up"): add(.other, "restarts")
+      case ("role", "leader"?, _): add(.election, "is no longer leader")
+      case ("role", _, "leader"): add(.election, "becomes leader", term: now[process]["term"])
+      case ("role", _, "pre-candidate"): add(.preVote, "starts a pre-vote")
+      case ("role", _, "candidate"): add(.election, "starts an election")
       case ("term", _, let term) where !term.isEmpty:
         // A role and its term change in the same event, and the trace lists the role first.
-        if let last = collected.last, last.at == at, last.text.hasPrefix(node), !last.text.contains("term") {
-          collected[collected.count - 1].text += ", term \(term)"
+        if let last = collected.last, last.at == at, last.subject == node, last.term == nil {
+          collected[collected.count - 1].term = term
         }
       default: break
-      }
-      if name == "role", let term = now[process]["term"], value == "leader",
-        !collected[collected.count - 1].text.contains("term")
-      {
-        collected[collected.count - 1].text += ", term \(term)"
       }
     }
     return collected
@@ -138,17 +141,19 @@ extension RunStory {
       let what = "\(incident.cause.inWords) of \(incident.subject)"
       var collected = [
         KeyEvent(
-          at: incident.atNS, text: "\(incident.node) diagnoses \(what)\(Self.parenthetical(incident.diagnosedBy))")
+          at: incident.atNS, subject: incident.node,
+          clause: "\(incident.node) diagnoses \(what)\(Self.parenthetical(incident.diagnosedBy))")
       ]
       collected += incident.actions.map {
         KeyEvent(
-          at: $0.atNS,
-          text: "\(incident.node): \($0.remedy) of \($0.subject), \($0.isOpen ? "in progress" : $0.outcome)")
+          at: $0.atNS, subject: incident.node,
+          clause: "\(incident.node): \($0.remedy) of \($0.subject), \($0.isOpen ? "in progress" : $0.outcome)")
       }
       if let end = incident.endNS {
         let early = faultsStillActive(as: incident).map { ", though “\($0)” is still active" }.joined()
         let how = (incident.isOpen ? "over" : incident.end) + Self.parenthetical(incident.closedBy)
-        collected.append(KeyEvent(at: end, text: "\(incident.node): \(what) is \(how)\(early)"))
+        collected.append(
+          KeyEvent(at: end, subject: incident.node, clause: "\(incident.node): \(what) is \(how)\(early)"))
       }
       return collected
     }
@@ -177,7 +182,7 @@ extension RunStory {
         if let worst = falls.max(by: { $0.0.lost - $0.1.lost < $1.0.lost - $1.1.lost }) {
           text += "; while it is considered dead, the loss count falls from \(worst.0.lost) to \(worst.1.lost)"
         }
-        return KeyEvent(at: first.at, text: text)
+        return KeyEvent(at: first.at, subject: ends[0], clause: text)
       }
     }
   }

@@ -31,7 +31,7 @@ package struct RunStory {
       sentences.append("Also violated: \(expectation.name), \(expectation.detail)".asSentence)
     }
     sentences += violatedExpectations.compactMap { expectation in
-      Self.meanings.first { expectation.name.hasPrefix($0.name) }.map { "“\($0.name.inWords)” counts \($0.words)." }
+      Self.meanings.first { expectation.name == $0.name }.map { "“\($0.name.inWords)” counts \($0.words)." }
     }
     sentences += repetitions
     if let moment {
@@ -59,10 +59,7 @@ package struct RunStory {
 
   private var violatedExpectations: [Finding] {
     // An expectation that only names a violated invariant adds nothing to the headline.
-    let repeated = summary.violations.map { "\($0.invariant) was violated" }
-    return summary.expectations.filter {
-      $0.outcome == .violated && $0.name != "safety" && !repeated.contains($0.detail)
-    }
+    summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" && $0.invariant == nil }
   }
 
   /// The time that the report focuses on, in nanoseconds, or nil if there is none. Usually the time of the failure.
@@ -211,56 +208,53 @@ package struct RunStory {
   private func roles(at moment: Int64) -> String? {
     guard let trace = record.trace else { return nil }
     let visibleState = trace.visibleState(at: moment)
-    let states = (0..<trace.nodes).map { node -> (who: String, what: String) in
+    let states = (0..<trace.nodes).map { node -> (who: String, state: NodeState) in
       var visibleState = visibleState[node]
       // Clock errors and leases are mentioned only for nodes that violated an invariant.
       if !summary.violations.contains(where: { $0.node == trace.processes[node] }) {
         visibleState["clock"] = nil
         visibleState["lease"] = nil
       }
-      return (trace.processes[node], Self.role(visibleState))
+      return (trace.processes[node], NodeState(visibleState))
     }
-    let groups = states.filter { !$0.what.isEmpty }.grouped(by: \.what)
+    let groups = states.filter { !$0.state.phrase().isEmpty }.grouped { $0.state.phrase() }
     guard !groups.isEmpty, groups.count <= 12 else { return nil }
     // Leaders first; else in the order of the nodes.
-    let leaders = groups.filter { $0.key.contains("leader of") }
-    let phrases = (leaders + groups.filter { !$0.key.contains("leader of") }).map { what, nodes in
+    let leaders = groups.filter { $0.elements[0].state.leadsTerm }
+    let phrases = (leaders + groups.filter { !$0.elements[0].state.leadsTerm }).map { what, nodes in
       let who = nodes.count > 8 ? "\(nodes.count) others" : Self.list(nodes.map(\.who))
-      return nodes.count == 1 ? "\(who) was \(what)" : "\(who) were \(Self.plural(what))"
+      return nodes.count == 1 ? "\(who) was \(what)" : "\(who) were \(nodes[0].state.phrase(isPlural: true))"
     }
     return "At \(HumanFormat.moment(moment)) \(Self.list(phrases))."
   }
 
-  private static func plural(_ what: String) -> String {
-    if what.hasSuffix("(self-reported)") { return what }
-    if what == "leader" { return "leaders at the same time" }
-    for role in ["follower", "candidate"] {
-      if let range = what.firstRange(of: role) {
-        return what[..<range.lowerBound] + role + "s" + what[range.upperBound...]
-      }
-    }
-    return what
-  }
+  /// The values that the trace has for a node at one time.
+  private struct NodeState {
+    private let values: [String: String]
 
-  /// Describes a process state, such as `paused, follower of term 3`. Empty if the process is up and has no role.
-  private static func role(_ visibleState: [String: String]) -> String {
-    let condition = visibleState["condition"] ?? "down"
-    if condition == "down" { return "down" }
-    var role = visibleState["role"] ?? visibleState["mode"].map { "\($0) (self-reported)" } ?? ""
-    if let term = visibleState["term"], !role.isEmpty { role += " of term \(term)" }
-    if let incidents = visibleState["incidents"] { role += ", with \(incidents)" }
-    let parts = (condition == "up" ? [] : [condition]) + (role.isEmpty ? [] : [role])
-    let clock = visibleState["clock"].map { ", its clock \($0)" } ?? ""
-    let lease = visibleState["lease"].map { ", its lease \($0)" } ?? ""
-    return parts.isEmpty ? "" : parts.joined(separator: ", ") + clock + lease
+    init(_ values: [String: String]) { self.values = values }
+
+    private var condition: String { values["condition"] ?? "down" }
+    var leadsTerm: Bool { condition != "down" && values["role"] == "leader" && values["term"] != nil }
+
+    /// Describes the state, such as `paused, follower of term 3`. Empty if the process is up and has no role.
+    func phrase(isPlural: Bool = false) -> String {
+      if condition == "down" { return "down" }
+      var role = values["role"] ?? values["mode"].map { "\($0) (self-reported)" } ?? ""
+      if isPlural, ["follower", "candidate", "pre-candidate"].contains(role) { role += "s" }
+      if isPlural, role == "leader", condition == "up", !leadsTerm { role = "leaders at the same time" }
+      if let term = values["term"], !role.isEmpty { role += " of term \(term)" }
+      if let incidents = values["incidents"] { role += ", with \(incidents)" }
+      let parts = (condition == "up" ? [] : [condition]) + (role.isEmpty ? [] : [role])
+      let clock = values["clock"].map { ", its clock \($0)" } ?? ""
+      let lease = values["lease"].map { ", its lease \($0)" } ?? ""
+      return parts.isEmpty ? "" : parts.joined(separator: ", ") + clock + lease
+    }
   }
 
   /// Describes the faults that were active at the given time, and up to three that ended most recently before it.
   private func faults(before moment: Int64) -> String {
-    let choices = record.scenario.firstMatch(of: /\nchoices:\n((?:  .*\n?)+)/).map {
-      $0.1.split(separator: "\n").count
-    }
-    let fixed = choices.map {
+    let fixed = summary.pinnedChoices.map {
       " \(HumanFormat.count(UInt64($0), "random choice")) \($0 == 1 ? "is" : "are") pinned by the scenario."
     }
     guard !record.faults.isEmpty else { return "No fault was injected in this run.\(fixed ?? "")" }

@@ -33,10 +33,10 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
 
   /// Called when a sync completes on disk. The process is notified separately through an input.
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome)
-  /// Applies a power loss to a terminated process's files. Returns a description of each lost change.
+  /// Applies a power loss to a terminated process's files. Returns the lost changes.
   ///
   /// - Parameter time: the host's monotonic time.
-  func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [String]
+  func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [LostChange]
   /// Schedules corruption of the process's files for its next start.
   func damage(_ process: Int, _ damage: Damage, seed: UInt64, by fault: Int)
 

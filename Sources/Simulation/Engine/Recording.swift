@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineStorage
 import FaultlineTelemetry
 
 /// The reason why a message was dropped.
@@ -165,8 +166,8 @@ import FaultlineTelemetry
     /// number of earlier occurrences of that fault.
     @usableFromInline package var choiceKey: PlannedFault.ChoiceKey?
     package var trigger: Trigger?
-    /// A description of each unsynced file change that real programs lost in this fault occurrence.
-    package var losses: [String] = []
+    /// The unsynced file changes that real programs lost in this fault occurrence.
+    package var losses: [LostChange] = []
     /// Where and why an operator action failed, such as `on n2: it is down`; nil if it did not fail.
     package var failure: String?
 

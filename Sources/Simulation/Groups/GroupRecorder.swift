@@ -142,10 +142,12 @@ package struct GroupRecorder: Sendable {
 }
 
 extension PolicyProcesses {
+  package static let nondeterminismSymptom = Symptom(HealingInvariant.policyAnswers.description, [nondeterminism])
+
   /// Returns the failure of `checkAtEnd` as a violation at the end of the run.
   package func violation(at end: Instant) -> Violation? {
     checkAtEnd().map {
-      Violation(invariant: HealingInvariant.policyAnswers, at: end, process: 0, detail: $0 + ".")
+      Violation(invariant: HealingInvariant.policyAnswers, at: end, process: 0, detail: "\($0).", clues: $0.clues)
     }
   }
 }

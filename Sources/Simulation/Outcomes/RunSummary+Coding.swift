@@ -8,6 +8,7 @@ extension RunSummary: Codable {
     case nondeterminismReason = "not_repeatable"
     case virtualNS = "virtual_ns"
     case readyNS = "ready_ns"
+    case pinnedChoices = "pinned_choices"
     case wallNS = "wall_ns"
     case events, messages, operations, expectations, violations, tests, faults, incidents, group, measures, marks,
       replay,
@@ -40,6 +41,7 @@ extension RunSummary: Codable {
     try json.encode(ByName(measures), forKey: .measures)
     try json.encode(ByName(marks), forKey: .marks)
     try json.encodeIfPresent(verification, forKey: .verification)
+    try json.encodeIfPresent(pinnedChoices, forKey: .pinnedChoices)
     if !restarts.isEmpty { try json.encode(restarts, forKey: .restarts) }
     if !approximations.isEmpty { try json.encode(approximations, forKey: .approximations) }
     try json.encodeIfPresent(machine, forKey: .machine)
@@ -71,6 +73,7 @@ extension RunSummary: Codable {
     machine = try json.decodeIfPresent(HostEnvironment.self, forKey: .machine)
     try read(.approximations, into: &approximations)
     try read(.verification, into: &verification)
+    try read(.pinnedChoices, into: &pinnedChoices)
     try read(.restarts, into: &restarts)
     readyNS = try json.decodeIfPresent(Int64.self, forKey: .readyNS)
     try read(.wallNS, into: &wallNS)

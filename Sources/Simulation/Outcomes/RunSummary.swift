@@ -146,6 +146,8 @@ package struct RunSummary: Hashable, Sendable {
   package var approximations: [Approximation] = []
   /// A summary of the settle and verify phases of real programs; nil if the run did not complete them.
   package var verification: String?
+  /// The number of random choices that the scenario pins; nil if there are none.
+  package var pinnedChoices: Int?
   /// One sentence for each node whose server exited and was restarted automatically.
   package var restarts: [String] = []
   /// A description of the live cluster, such as "5 processes over gRPC"; nil for a simulated run.

@@ -1,18 +1,29 @@
+import FaultlineEngine
+import FaultlineNode
 import FaultlinePrimitives
 
 /// How a run failed, without the details that change with the seed, the faults or the build. Every command groups
 /// failures by symptom, and a symptom's ID is the ID of its finding.
 package struct Symptom: Hashable, Sendable, Codable {
-  /// The number of words of a message that tell messages apart, and the number of them that an ID shows.
-  private static let significantWords = 12
+  /// The number of words of names and messages that an ID shows. A hash stands for the others.
   private static let shownWords = 5
+  private static let hashLength = 4
   private static let maxWordLength = 24
   /// Words that belong to the format of a log line, and not to its message.
   private static let ignoredWords: Set<String> = [
     "an", "the", "error", "err", "fatal", "level", "msg", "ts", "time", "utc", "mon", "tue", "wed", "thu",
     "fri", "sat", "sun", "jan", "feb", "mar", "apr", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
   ]
-  private static let signalNames = ["4": "sigill", "6": "sigabrt", "7": "sigbus", "8": "sigfpe", "11": "sigsegv"]
+  /// Words that are followed by a number that names an error, and does not count something.
+  private static let wordsBeforeCodes: Set<String> = ["code", "errno", "signal", "sqlstate", "status"]
+  /// The checks whose names add nothing to their clues.
+  private static let unnamedChecks = ["process-runs", "assertion"]
+  private static let signalNames: [Int32: String] = [
+    4: "sigill", 6: "sigabrt", 7: "sigbus", 8: "sigfpe", 11: "sigsegv",
+  ]
+
+  /// The symptom of a run that is inconclusive only because a fault had no effect.
+  package static let faultWithoutEffect = Symptom("inconclusive", [.kind("no-effect")])
 
   /// Lowercase words joined by hyphens, such as `stale-read` or `exit-1-log-is-corrupt`.
   package var id: String
@@ -26,62 +37,46 @@ package struct Symptom: Hashable, Sendable, Codable {
   /// Whether an earlier symptom of the run may be the cause of this one, which then is not a finding of its own.
   package var isSecondary = false
 
-  /// Creates the symptom of a check. Words with digits in `message` are ignored, because they are names or values.
-  package init(_ check: String, message: String = "") {
-    // A single letter is usually part of a log format, such as the role of a Redis server.
-    let words = Self.words(in: message).filter {
-      $0.count > 1 && $0.allSatisfy(\.isLetter) && !Self.ignoredWords.contains($0)
-    }
-    self.init(check, words: words)
-  }
-
-  /// Creates the symptom of a check that has a name of its own, in which digits matter.
-  package init(_ check: String, name: String) { self.init(check, words: Self.words(in: name)) }
-
-  private init(_ check: String, words: [String]) {
-    let significant = words.prefix(Self.significantWords)
-    var parts =
-      Self.words(in: check) + significant.prefix(Self.shownWords).map { String($0.prefix(Self.maxWordLength)) }
-    if significant.count > Self.shownWords {
-      var digest = Digest()
-      digest.fold(bytes: Array(significant.joined(separator: " ").utf8))
-      parts.append(String(digest.hexadecimal.prefix(4)))
-    }
-    id = parts.isEmpty ? "failure" : parts.joined(separator: "-")
-  }
-
-  /// Creates the symptom of a violation by a real program, from the violation's message.
-  package init(invariant: String, ofProcess detail: String) {
-    guard invariant == "process-runs" else {
-      let quote = Self.quote(in: detail, after: "“") ?? ""
-      self = detail.contains(" violated “") ? Symptom("", name: quote) : Symptom(invariant, message: quote)
-      return
-    }
-    self.init(ofEnding: detail, reason: Self.quote(in: detail, after: "It wrote “") ?? "")
+  /// Creates the symptom of a failure of the named check.
+  package init(_ check: String, _ clues: [Clue] = []) {
+    id = Self.id(of: check, clues)
     // An old line may be unrelated, or a pause may have separated the line from the exit that it explains.
-    guard let earlier = Self.quote(in: detail, after: "Earlier, it wrote “") else { return }
-    let explained = Symptom(ofEnding: detail, reason: earlier).id
+    let related = clues.map { clue -> Clue in
+      if case .earlierMessage(let line) = clue { .message(line) } else { clue }
+    }
+    let explained = Self.id(of: check, related)
     if explained != id { alternative = explained }
   }
 
-  private init(ofEnding detail: String, reason: String) {
-    var reason = reason
-    // The text before an assertion names the file and the function, which a refactoring changes.
-    if let start = reason.firstRange(of: "Assertion ") { reason = String(reason[start.lowerBound...]) }
-    let ending = detail[..<(detail.firstIndex(of: "“") ?? detail.endIndex)]
-    func word(after prefix: String) -> String? {
-      ending.firstRange(of: prefix).flatMap { Self.words(in: ending[$0.upperBound...]).first }
+  private static func id(of check: String, _ clues: [Clue]) -> String {
+    var parts = unnamedChecks.contains(check) && !clues.isEmpty ? [] : words(in: check)
+    var text: [String] = []
+    // `size < limit` and `size > limit` have the same words.
+    var operators = ""
+    for clue in clues {
+      switch clue {
+      case .kind(let kind): parts.append(kind.description)
+      case .node(let name): parts += words(in: Hosts.role(of: name)).filter { $0.count > 1 }
+      case .exitCode(let code): parts.append("exit-\(code)")
+      case .signal(let number): parts.append(signalNames[number] ?? "signal-\(number)")
+      case .name(let name):
+        text += words(in: name)
+        operators += name.filter { $0.isMathSymbol || $0 == "!" }
+      case .message(let line): text += significantWords(in: line)
+      case .earlierMessage: break
+      }
     }
-    if let code = word(after: "exit code ") {
-      self.init("exit-\(code)", message: reason)
-    } else if let signal = word(after: "died of ")
-      ?? word(after: "by signal ").map({ Self.signalNames[$0] ?? "signal-\($0)" })
-    {
-      // Only an abort is deliberate. Before other signals, the last line of output is arbitrary.
-      self.init(signal, message: signal == "sigabrt" ? reason : "")
-    } else {
-      self.init("process-runs")
-    }
+    let shown = text.prefix(shownWords).map { String($0.prefix(maxWordLength)) }
+    parts += shown
+    if shown != text || !operators.isEmpty { parts.append(hash(of: text.joined(separator: " ") + operators)) }
+    return parts.isEmpty ? "failure" : parts.joined(separator: "-")
+  }
+
+  /// Returns a few characters for an ID that tell `text` from similar texts.
+  package static func hash(of text: String) -> String {
+    var digest = Digest()
+    digest.fold(bytes: Array(text.utf8))
+    return String(digest.hexadecimal.prefix(hashLength))
   }
 
   /// Whether an ID stands for a process that ended, and could be restarted.
@@ -102,7 +97,19 @@ package struct Symptom: Hashable, Sendable, Codable {
     text.lowercased().split { !$0.isLetter && !$0.isNumber }.map(String.init)
   }
 
-  private static func quote(in text: String, after opening: String) -> String? {
-    text.firstRange(of: opening).map { String(text[$0.upperBound...].prefix { $0 != "”" }) }
+  /// Returns the words of a message without those that differ between occurrences, such as times, counts and hashes.
+  package static func significantWords(in message: String) -> [String] {
+    // glibc prints the source of an assertion, after a file and a function that a refactoring changes.
+    if let assertion = message.firstRange(of: "Assertion `") { return words(in: message[assertion.lowerBound...]) }
+    let all = words(in: message)
+    return zip([""] + all, all).compactMap { previous, word in
+      if wordsBeforeCodes.contains(previous), word.contains(where: \.isNumber) { return word }
+      let letters = word.filter(\.isLetter)
+      // A single letter is usually part of a log format, such as the role of a Redis server.
+      guard letters.count > 1, !ignoredWords.contains(letters) else { return nil }
+      // `crc32` and `node2` are names with a number, unlike `15ms` and `fe80`. Chinese has no spaces around numbers.
+      let isName = word.hasPrefix(letters) && letters.count > 2 && !letters.allSatisfy(\.isHexDigit)
+      return letters == word || isName || !letters.allSatisfy(\.isASCII) ? letters : nil
+    }
   }
 }

@@ -48,13 +48,11 @@ extension [TestResult] {
   /// One violation for each failed test, or else one finding for the whole suite.
   package var findings: [Finding] {
     let failures = filter { $0.outcome == .failed }.map { test in
-      var finding = Finding(name: Finding.test, outcome: .violated, detail: "\(test.name): \(test.message)")
-      let function = test.name.split(separator: "::").last ?? ""
-      finding.symptom = Symptom(Finding.test, name: String(function.trimmingPrefix("test_")))
+      let function = (test.name.split(separator: "::").last ?? "").trimmingPrefix("test_")
+      var finding = Finding(
+        violated: Finding.test, detail: "\(test.name): \(test.message)", clues: [.name(String(function))])
       // Tests in different files or classes can have the same name.
-      var digest = Digest()
-      digest.fold(bytes: [UInt8](test.name.utf8))
-      finding.symptom?.id += "-" + digest.hexadecimal.prefix(4)
+      finding.symptom?.id += "-" + Symptom.hash(of: test.name)
       return finding
     }
     guard failures.isEmpty else { return failures }

@@ -1,3 +1,4 @@
+import FaultlineNode
 import FaultlinePrimitives
 
 /// The verdict of a run, ordered from worst to best. `crashed`, `outOfMemory` and `hung` mean that the simulator
@@ -101,11 +102,13 @@ package struct Finding: Hashable, Sendable, Codable {
   package var evidence: CheckEvidence?
   /// The symptom of a violation; nil if the name of the check says all that is known.
   package var symptom: Symptom?
+  /// The violated invariant, if this finding only refers to that violation.
+  package var invariant: String?
 
   private enum CodingKeys: String, CodingKey {
     case name
     case outcome = "verdict"
-    case detail, evidence
+    case detail, evidence, invariant
   }
 
   package init(name: String, outcome: Outcome, detail: String) {
@@ -114,9 +117,9 @@ package struct Finding: Hashable, Sendable, Codable {
     self.detail = detail
   }
 
-  /// Creates a violation. The words of `cause` tell it from other violations of the same check.
-  package init(violated name: String, detail: String, cause: String) {
+  /// Creates a violation. `clues` tell it from other violations of the same check.
+  package init(violated name: String, detail: String, clues: [Clue]) {
     self.init(name: name, outcome: .violated, detail: detail)
-    symptom = Symptom(name, message: cause)
+    symptom = Symptom(name, clues)
   }
 }

@@ -81,8 +81,8 @@ package struct HealthRecord: Sendable {
   package let process: Int
   /// The maximum delay between the node's recovery and a passing health check.
   package let delay: Nanoseconds
-  /// The time of each health check, with a description of the failure if the check failed.
-  package var results: [(at: Instant, failure: String?)] = []
+  /// The time of each health check, with the reason if the check failed.
+  package var results: [(at: Instant, failure: FailureReason?)] = []
 
   package init(process: Int, delay: Nanoseconds) {
     self.process = process
@@ -100,13 +100,15 @@ package struct ProcessExit: Hashable, Sendable {
   package let reason: Reason
   /// A description of how the process exited. Messages append it to the node name to form a sentence.
   package let detail: String
+  package let clues: [Clue]
 
-  package init(process: Int, at: Instant, uptime: Nanoseconds, reason: Reason, detail: String) {
+  package init(process: Int, at: Instant, uptime: Nanoseconds, reason: Reason, detail: String, clues: [Clue] = []) {
     self.process = process
     self.at = at
     self.uptime = uptime
     self.reason = reason
     self.detail = detail
+    self.clues = clues
   }
 }
 
@@ -174,10 +176,12 @@ package struct ProcessReport: Sendable {
 
   package var endsRun: Bool { limit != nil || !violations.isEmpty }
 
-  package mutating func violate(_ invariant: StaticText, on process: Int, at now: Instant, _ detail: String) {
+  package mutating func violate(
+    _ invariant: StaticText, on process: Int, at now: Instant, _ detail: String, clues: [Clue] = []
+  ) {
     // A violation after hitting a limit may be caused by that limit.
     guard limit == nil, violations.count < Violation.maxRecorded else { return }
-    violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
+    violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail, clues: clues))
   }
 
   package mutating func note(approximation sentence: String, by process: String, on host: String) {

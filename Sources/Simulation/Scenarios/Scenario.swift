@@ -51,7 +51,7 @@ package struct Scenario: Hashable, Sendable {
   package var settle = SettlePlan()
   /// Restricts what a power loss may discard to the named files and changes; nil for no restriction. Failure
   /// diagnosis sets this property to test a suspected cause. It has no scenario key.
-  package var allowedLosses: Set<String>?
+  package var allowedLosses: Set<LostChange.Subject>?
 
   /// Creates a scenario with default values for all keys.
   package init(program: ProgramChoice) {

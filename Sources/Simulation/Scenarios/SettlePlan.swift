@@ -68,8 +68,7 @@ package struct SettleReport: Sendable {
   package struct Failure: Sendable {
     package let check: DefaultCheck
     package let detail: String
-    /// The words that tell this failure from others of the same check, such as the last error.
-    package let cause: String
+    package let clues: [Clue]
     /// Whether the part of the system that failed to recover had worked earlier in the run. If it never worked, the
     /// scenario may be misconfigured.
     package let hasWorked: Bool
@@ -78,8 +77,8 @@ package struct SettleReport: Sendable {
     /// An alternative explanation for the failure that does not blame the servers; nil if there is none.
     package var alternativeCause: String?
 
-    package init(_ check: DefaultCheck, _ detail: String, cause: String = "", hasWorked: Bool = true) {
-      self.cause = cause
+    package init(_ check: DefaultCheck, _ detail: String, clues: [Clue] = [], hasWorked: Bool = true) {
+      self.clues = clues
       self.check = check
       self.detail = detail
       self.hasWorked = hasWorked

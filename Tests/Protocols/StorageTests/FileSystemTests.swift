@@ -114,7 +114,7 @@ struct FileSystemTests {
     directory.sync("a")
     #expect(directory.states == ["a=oo"] && directory.system.content(of: directory["a"]).bytes == Array("no".utf8))
     #expect(!directory.system.isClean)
-    #expect(directory.system.crash(keeping: .everything).losses[0].sentence.hasSuffix("an earlier sync failed"))
+    #expect(directory.system.crash(keeping: .everything).losses[0].description.hasSuffix("an earlier sync failed"))
     directory.write("m", to: "a", at: 1)
     directory.sync("a")
     #expect(directory.states == ["a=nm"])
@@ -163,7 +163,7 @@ struct FileSystemTests {
     directory.system.clock = .zero + .seconds(4)
     directory.rename("t", to: "b")
     let sentences = directory.system.crash(keeping: .nothing).losses.map {
-      $0.sentence.replacing("\u{A0}", with: " ")
+      $0.description.replacing("\u{A0}", with: " ")
     }
     #expect(
       sentences == [

@@ -1,7 +1,6 @@
 import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineScenarioLanguage
 import FaultlineScenarios
 
 /// A period in which a host or a set of links did not work normally. This is the ground truth, which no node can see.
@@ -162,10 +161,7 @@ struct ImpairmentCollector {
   }
 
   private func suspendsServer(_ action: FaultAction) -> Bool {
-    guard action.kind == "signal" else { return false }
-    return action.fault.written(ScenarioReader.faultContext(of: clients.scenario)).contains {
-      $0.value.contains("STOP")
-    }
+    (action.fault as? any Action)?.suspendsServers ?? false
   }
 
   /// Returns whether the host is a voter or a learner, or the members are unknown.

@@ -48,7 +48,7 @@ final class HealingTask: HostTask {
     let isDue = nextCycle <= host.clock || nextCycle == .never
     if probesEnd != .never, pollProbes(on: host) || probesEnd <= host.clock { cycle(on: host) }
     repeat {
-      while let output = healer.outputs.popFirst() { try take(output, on: host) }
+      while let output = healer.outputs.popFirst() { take(output, on: host) }
       try pollStep(on: host)
     } while !healer.outputs.isEmpty
     if isDue { beginProbes(on: host) }
@@ -96,32 +96,32 @@ final class HealingTask: HostTask {
 
   // MARK: Execute
 
-  private func take(_ output: HealerOutput, on host: MachineHost) throws {
+  private func take(_ output: HealerOutput, on host: MachineHost) {
     host.stepObservations.healing.append(output)
     if run.recordsTelemetry { tracer.record(output, of: healer, at: host.clock, &host.effects.telemetry) }
     let names = host.cluster.names
     switch output {
     case .decide(let decision):
-      try log("decided to \(decision.remedy) \(names[decision.subject.index])", on: host)
+      log("decided to \(decision.remedy) \(names[decision.subject.index])", on: host)
       healer.committed(decision, at: host.clock)
-    case .step(let next): try begin(next, on: host)
+    case .step(let next): begin(next, on: host)
     case .refused(let decision, let reason, _):
-      try log("refused to \(decision.remedy) \(names[decision.subject.index]): \(reason)", on: host)
+      log("refused to \(decision.remedy) \(names[decision.subject.index]): \(reason)", on: host)
     case .report(let report):
       experience.learn(report, at: host.wall)
       healer.experience = experience.experience
       switch report {
-      case .diagnosed(_, let cause, let node): try log("diagnosed \(cause) on \(names[node.index])", on: host)
-      case .closed(_, let cause, let node, _): try log("resolved \(cause) on \(names[node.index])", on: host)
+      case .diagnosed(_, let cause, let node): log("diagnosed \(cause) on \(names[node.index])", on: host)
+      case .closed(_, let cause, let node, _): log("resolved \(cause) on \(names[node.index])", on: host)
       case .handedOver(_, .blocked(let reason)) where !reason.isEmpty:
-        try log("needs an operator: \(reason)", on: host)
-      case .handedOver: try log("needs an operator", on: host)
+        log("needs an operator: \(reason)", on: host)
+      case .handedOver: log("needs an operator", on: host)
       default: break
       }
     }
   }
 
-  private func begin(_ next: HealingStep, on host: MachineHost) throws {
+  private func begin(_ next: HealingStep, on host: MachineHost) {
     let (name, node) = next.nameAndNode
     guard step == nil, let steps = run.settings.steps(named: name) else {
       return healer.finished(.failed, at: host.clock)
@@ -132,22 +132,22 @@ final class HealingTask: HostTask {
     step = RunningStep(
       title: title, sequence: StepSequence(steps, for: node.index, known, until: deadline, on: host),
       completes: completes)
-    try log("began \(title)", on: host)
+    log("began \(title)", on: host)
   }
 
   private func pollStep(on host: MachineHost) throws {
     guard let outcome = step?.sequence.poll(on: host), let ended = step.take() else { return }
     switch outcome {
-    case .done: try log("completed \(ended.title)", on: host)
-    case .failed(let reason): try log("failed \(ended.title): \(reason)", on: host)
+    case .done: log("completed \(ended.title)", on: host)
+    case .failed(let reason): log("failed \(ended.title): \(reason)", on: host)
     }
     guard ended.completes != nil, ended.completes == healer.currentDecision else { return }
     healer.finished(outcome == .done ? .done : .failed, at: host.clock)
   }
 
-  private func log(_ text: String, on host: MachineHost) throws {
+  private func log(_ text: String, on host: MachineHost) {
     let line = "[healing] \(text)"
-    try host.log(line, isHighlighted: true)
+    host.announce(line)
     host.observer.observe(line: line)
   }
 }

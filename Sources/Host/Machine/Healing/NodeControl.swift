@@ -54,7 +54,7 @@ final class NodeOrder: HostTask {
       let result = try command?.advance(on: host)
       deadline = command?.deadline ?? .never
       guard let result, result.failure == nil || !step.retries else { return nil }
-      return result.failure.map(Outcome.failed) ?? .done
+      return result.failure.map { .failed($0.description) } ?? .done
     case .http:
       if isNew { deadline = host.clock + Self.requestTimeout }
       call = call ?? HTTPCall(step.request, values, until: deadline, on: host)

@@ -38,12 +38,13 @@ struct ObservationCollector {
         guard violated.insert(property).inserted else { break }
         report.violate(
           "assertion", on: host.index, at: now,
-          "\(host.name) violated " + host.secrets.sanitized("“\(property)”\(detail)"))
+          "\(host.name) violated " + host.secrets.sanitized("“\(property)”\(detail)"),
+          clues: [.name(host.secrets.sanitized(property))])
       }
     }
     for event in stepObservations.values {
       for violation in host.configuration.monitor.observe(event, on: host.index, named: host.name, at: now) {
-        report.violate(violation.invariant, on: host.index, at: now, violation.detail)
+        report.violate(violation.invariant, on: host.index, at: now, violation.detail, clues: violation.clues)
       }
     }
     if firstParseError == nil, let first = parseErrors.first {
@@ -57,8 +58,9 @@ struct ObservationCollector {
       report.health[position].results += stepObservations.health.map { (now, $0) }
     }
     let uptime = now - host.history.serverStartedAt
-    if let (reason, detail) = stepObservations.exit {
-      report.exits.append(ProcessExit(process: host.index, at: now, uptime: uptime, reason: reason, detail: detail))
+    if let (reason, detail, clues) = stepObservations.exit {
+      report.exits.append(
+        ProcessExit(process: host.index, at: now, uptime: uptime, reason: reason, detail: detail, clues: clues))
     }
     if let detail = stepObservations.finish {
       report.finished.append(

@@ -68,12 +68,16 @@ final class MaelstromNode: HostRole {
     if let end = process.end { try host.exit(after: end, of: process, isAllowed: hasCrashed) }
     guard let pendingRequest, pendingRequest.until <= host.clock else { return }
     let seconds = Self.responseTimeout.count / 1_000_000_000
-    throw failure("process-answers", "did not respond to `\(pendingRequest.type)` within \(seconds) s", on: host)
+    throw failure(
+      "process-answers", "did not respond to `\(pendingRequest.type)` within \(seconds) s",
+      .name(pendingRequest.type), on: host)
   }
 
-  private func failure(_ invariant: StaticString, _ what: String, on host: MachineHost) -> ProcessFailure {
+  private func failure(_ invariant: StaticString, _ what: String, _ clue: Clue, on host: MachineHost)
+    -> ProcessFailure
+  {
     let suffix = host.output.recent.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
-    return ProcessFailure(violating: invariant, what + suffix)
+    return ProcessFailure(violating: invariant, what + suffix, clues: [clue])
   }
 
   // MARK: Simulator requests
@@ -99,7 +103,7 @@ final class MaelstromNode: HostRole {
       throw failure(
         "messages-are-valid",
         "responded to `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`",
-        on: host)
+        .name(request.type), on: host)
     }
     pendingRequest = nil
     guard !isInitialized else { return }
@@ -121,16 +125,21 @@ final class MaelstromNode: HostRole {
   /// Validates a line written by the program and forwards it to its destination.
   private func pass(_ line: [UInt8], on host: MachineHost) throws {
     let text = String(decoding: line.prefix(200), as: UTF8.self)
-    func invalid(_ what: String) -> ProcessFailure { failure("messages-are-valid", what, on: host) }
+    func invalid(_ clue: Clue, _ what: String) -> ProcessFailure {
+      failure("messages-are-valid", what, clue, on: host)
+    }
     guard let message = try? Value(json: line) else {
-      throw invalid("wrote a line to standard output that is not JSON: '\(text)'; log to standard error instead")
+      throw invalid(
+        .kind("not-json"),
+        "wrote a line to standard output that is not JSON: '\(text)'; log to standard error instead")
     }
     guard let receiver = message["dest"]?.text, let body = message["body"], body["type"]?.text != nil else {
-      throw invalid("wrote a message without `dest`, or without a `type` in its `body`: '\(text)'")
+      throw invalid(
+        .kind("incomplete"), "wrote a message without `dest`, or without a `type` in its `body`: '\(text)'")
     }
     guard receiver != Self.simulator else { return try handleResponse(body, text, on: host) }
     guard let endpoint = plan.endpoint(named: receiver) else {
-      throw invalid("wrote a message to '\(receiver)', which does not exist: '\(text)'")
+      throw invalid(.kind("unknown-receiver"), "wrote a message to '\(receiver)', which does not exist: '\(text)'")
     }
     let index = endpoint.host.index
     let route: LineMessage.Route =

@@ -42,7 +42,7 @@ final class EventualCommand: HostTask {
     if let result = exchange(&unread, with: nil) {
       guard let failure = result.failure else { return .passed(after: now - schedule.start) }
       if result.isMissing { return .couldNotRun("on \(host.name), \(failure)") }
-      lastFailure = failure
+      lastFailure = failure.description
       retryAt = schedule.isOver(at: begunAt) ? .never : schedule.nextAttempt(after: now)
     }
     guard retryAt != .never, now - schedule.start < check.within + Self.grace else {

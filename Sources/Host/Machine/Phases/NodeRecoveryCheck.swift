@@ -1,4 +1,4 @@
-import FaultlineOutcomes
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
@@ -28,13 +28,13 @@ struct NodeRecoveryCheck {
     if !skipped.contains(.jobFinishes), isUnfinishedJob {
       return .init(
         .jobFinishes, "\(host.name) was still running \(limit) after the heal. Without faults, it finishes",
-        cause: host.name)
+        clues: [.node(host.name)])
     }
     // A job that is restarted after each success is down most of the time.
     guard exits.last?.reason != .workDone, let reason = unrecoveredReason else { return nil }
     return .init(
       .serviceRecovers, "\(host.name) had not recovered after \(limit) without a fault: \(reason)",
-      cause: "\(host.name) \(reason)", hasWorked: host.lifecycle.serving.contains(host.index))
+      clues: [.node(host.name)] + reason.clues, hasWorked: host.lifecycle.serving.contains(host.index))
   }
 
   private var isUnfinishedJob: Bool {
@@ -45,15 +45,15 @@ struct NodeRecoveryCheck {
     return baseline()?.periodicJobs.contains(host.index) == true
   }
 
-  private var unrecoveredReason: String? {
-    guard let role = host.role else { return "it was down" }
+  private var unrecoveredReason: FailureReason? {
+    guard let role = host.role else { return .init("it was down", [.kind("it-was-down")]) }
     let server = role as? ServerNode
     if let reason = server?.unrecoveredReason(on: host, hasClients: scenario.workload != nil) { return reason }
     // Some servers listen only while they are the leader. A wrapper script can outlive the server that it started.
     guard host.history.hasListened, !host.network.stack.acceptsConnections, host.program.leader == nil,
       host.program.health == nil, baseline()?.listeners.contains(host.index) == true
     else { return nil }
-    return "it did not listen on any port, although it does without faults"
+    return .init("it did not listen on any port, although it does without faults", [.kind("stopped-listening")])
   }
 
   /// Returns whether a process exit counts as a crash. Even a successful exit counts as one if the same node keeps
@@ -75,6 +75,6 @@ struct NodeRecoveryCheck {
     }
     return .init(
       .noCrashLoop, "\(host.name) exited \(crashes) times without a fault. The last time, it \(last.detail)",
-      cause: Symptom(invariant: "process-runs", ofProcess: last.detail).id)
+      clues: last.clues)
   }
 }

@@ -96,7 +96,8 @@ final class ReportedVerifier: ServiceVerifier {
       + "the last error was: \(last.outcome?.error ?? "none")"
     var failure = SettleReport.Failure(
       .serviceRecovers, hosts[0].secrets.sanitized(detail),
-      cause: hosts[0].secrets.sanitized(last.outcome?.error ?? ""), hasWorked: ledger[subject].hasWorked)
+      clues: [.message(hosts[0].secrets.sanitized(last.outcome?.error ?? ""))], hasWorked: ledger[subject].hasWorked
+    )
     failure.lastWorkedAt = ledger[subject].success?.invokedAt
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)
@@ -114,7 +115,8 @@ final class ReportedVerifier: ServiceVerifier {
       let detail =
         "the `\(attempt.operation.name)` that \(hosts[attempt.client].name) began at "
         + "\(HumanFormat.moment(attempt.invokedAt.nanoseconds)) never ended"
-      return .init(.serviceRecovers, detail, cause: "operation hangs", hasWorked: ledger[.cluster].hasWorked)
+      return .init(
+        .serviceRecovers, detail, clues: [.kind("operation-hangs")], hasWorked: ledger[.cluster].hasWorked)
     }
   }
 }

@@ -54,7 +54,7 @@ package struct ClientMessage {
   }
 
   fileprivate static func failedAssertion(_ reason: String) -> ProcessFailure {
-    ProcessFailure(violating: "client-assertion", "reported: \(reason)")
+    ProcessFailure(violating: "client-assertion", "reported: \(reason)", clues: [.message(reason)])
   }
 
   /// Converts an empty list to null, because a key with an empty list is equivalent to an absent key.
@@ -148,7 +148,8 @@ package struct ClientMessage {
     let server = operation.server ?? "a server"
     return ProcessFailure(
       violating: "replies-are-valid",
-      "got a successful response to `\(operation.name)` from \(server) that cannot be parsed: \(reason)")
+      "got a successful response to `\(operation.name)` from \(server) that cannot be parsed: \(reason)",
+      clues: [.name(operation.name.description)])
   }
 }
 

@@ -229,5 +229,5 @@ final class ClusterLifecycle {
 
 extension MachineHost {
   /// The last command error or the reason why the server is not ready, or nil if there is neither.
-  var notReadyReason: String? { lastError ?? (role as? ServerNode)?.notReadyReason(on: self) }
+  var notReadyReason: String? { lastError ?? (role as? ServerNode)?.notReadyReason(on: self)?.description }
 }

@@ -55,7 +55,9 @@ struct OperationCommand: Hashable, Sendable {
     if operation.function == .test {
       guard end != .exited(0) else { return .ok() }
       let reason = Self.reason(ofFailedTest: output + errors)
-      throw ProcessFailure(violating: "test-passes", "failed a test with “\(reason.prefix(300))”: it \(end)")
+      throw ProcessFailure(
+        violating: "test-passes", "failed a test with “\(reason.prefix(300))”: it \(end)", clues: [.message(reason)]
+      )
     }
     if miss?.find(in: all) != nil { return operation.function == .get ? .ok(.null) : .mismatch }
     let isFailed = fail?.find(in: all) != nil

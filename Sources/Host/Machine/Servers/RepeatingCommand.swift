@@ -8,7 +8,7 @@ final class RepeatingCommand {
   struct Result {
     let output: [String]
     /// A description of the failure with the command's last output line, or nil if the command succeeded.
-    let failure: String?
+    let failure: FailureReason?
     /// Whether the program was not found, or could not be executed.
     let isMissing: Bool
   }
@@ -51,42 +51,44 @@ final class RepeatingCommand {
 
   /// Starts or polls the command. Returns its result if it just ended.
   func advance(on host: MachineHost) throws -> Result? {
-    guard let process else { return deadline <= host.clock ? try start(on: host) : nil }
+    guard let process else { return deadline <= host.clock ? start(on: host) : nil }
     for line in process.takeText() {
       if let label { try host.log("[\(label)] \(line)") }
       host.takeAssertion(in: line)
       output = output.suffix(200) + [line]
     }
     guard let end = process.end else {
-      return deadline <= host.clock ? finish("did not end in time", on: host) : nil
+      return deadline <= host.clock
+        ? finish(FailureReason("did not end in time", [.kind("timeout")]), on: host) : nil
     }
     guard end.limit == nil else { throw host.failure(after: end, of: process, subject: "ran a command that ") }
-    return finish(end == .exited(0) ? nil : end.description, isMissing: end.isMissingProgram, on: host)
+    let failure = end == .exited(0) ? nil : FailureReason(end.description, [end.clue])
+    return finish(failure, isMissing: end.isMissingProgram, on: host)
   }
 
-  private func start(on host: MachineHost) throws -> Result? {
-    if let label { try host.log("[\(label)] $ \(host.expand(command.line, values))", isHighlighted: true) }
+  private func start(on host: MachineHost) -> Result? {
+    if let label { host.announce("[\(label)] $ \(host.expand(command.line, values))") }
     let number = host.seeds.nextCommandNumber()
     deadline = timeout.map { host.clock + $0 } ?? .never
     do {
       process = try host.program.launch(command, number: number, values, mergesOutput: true, on: host)
       return nil
     } catch {
-      return finish("did not run: \(error)", isMissing: true, on: host)
+      return finish(FailureReason("did not run: \(error)", [.kind("not-started")]), isMissing: true, on: host)
     }
   }
 
-  private func finish(_ failure: String?, isMissing: Bool = false, on host: MachineHost) -> Result {
+  private func finish(_ failure: FailureReason?, isMissing: Bool = false, on host: MachineHost) -> Result {
     process = nil
     if backsOff, failure != nil { pause = pause + pause / Self.backoffDivisor }
     deadline = host.clock + pause
     let lines = exchange(&output, with: [])
-    let last =
-      lines.last { !$0.allSatisfy(\.isWhitespace) }.map {
-        ", and wrote “\(host.secrets.sanitized($0).prefix(300))”"
-      } ?? ""
-    return Result(
-      output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" }, isMissing: isMissing)
+    guard let failure else { return Result(output: lines, failure: nil, isMissing: isMissing) }
+    let last = lines.last { !$0.allSatisfy(\.isWhitespace) }.map(host.secrets.sanitized)
+    let quotation = last.map { ", and wrote “\($0.prefix(300))”" } ?? ""
+    let reason = FailureReason(
+      "`\(command.line.prefix(80))` \(failure)\(quotation)", failure.clues + [.message(last ?? "")])
+    return Result(output: lines, failure: reason, isMissing: isMissing)
   }
 }
 
@@ -117,9 +119,9 @@ final class CommandTask: HostTask {
 
   func advance(on host: MachineHost) throws -> Bool {
     guard let result = try job.advance(on: host) else { return true }
-    host.lastError = retries ? result.failure : nil
+    host.lastError = retries ? result.failure?.description : nil
     guard host.lastError == nil else { return true }
-    finish(host, result.failure)
+    finish(host, result.failure?.description)
     return false
   }
 }

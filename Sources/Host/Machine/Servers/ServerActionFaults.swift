@@ -38,6 +38,7 @@ private struct SingleStep<Name: StepName>: ServerAction {
   var steps: [ActionStep] { [ActionStep(step.actionKind, on: nil)] }
   var isRolling: Bool { false }
   var lasts: Bool { Name.kind == .stop }
+  var suspendsServers: Bool { step.kind == .signal && step.signal == .stop }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     let section = OperatorStep.section(Name.kind, .fault(context, isAlone: true))

@@ -37,7 +37,7 @@ final class ServerNode: HostRole {
   private var awaitedLine: TextPattern?
   private var check: RepeatingCommand?
   private var lateCheck: RepeatingCommand?
-  private var lastFailure: String?
+  private var lastFailure: FailureReason?
   /// The time at which the server counts as ready even if it is not listening on any port.
   private var settlesAt: Instant?
   private var awaitsHealth = false
@@ -76,27 +76,43 @@ final class ServerNode: HostRole {
   }
 
   /// Returns the reason why the server is not ready, or nil if it is.
-  func notReadyReason(on host: MachineHost) -> String? {
+  func notReadyReason(on host: MachineHost) -> FailureReason? {
     guard service(on: host) == .starting else { return nil }
-    if phase == .new { return "`start_spread` was still delaying the server's start" }
-    guard phase == .running else { return "the setup command was still running" }
-    if let awaitedPort { return "nothing listened on port \(awaitedPort)" }
-    if awaitedLine != nil { return "no line matched \(quoted(settings.readiness?.line ?? ""))" }
-    if settlesAt != nil { return "nothing listened on any port" }
-    return lastFailure.map { "the check \($0)" } ?? "the readiness check had not finished"
+    if phase == .new {
+      return .init("`start_spread` was still delaying the server's start", [.kind("start-delayed")])
+    }
+    guard phase == .running else {
+      return .init("the setup command was still running", [.kind("setup-command-was-still-running")])
+    }
+    if let awaitedPort { return Self.nothingListened(on: awaitedPort) }
+    if awaitedLine != nil {
+      return .init("no line matched \(quoted(settings.readiness?.line ?? ""))", [.kind("no-line-matched")])
+    }
+    if settlesAt != nil { return .init("nothing listened on any port", [.kind("nothing-listened-on-any-port")]) }
+    guard let lastFailure else {
+      return .init("the readiness check had not finished", [.kind("readiness-check-had-not-finished")])
+    }
+    return .init("the check \(lastFailure)", [.kind("readiness-check")] + lastFailure.clues)
+  }
+
+  private static func nothingListened(on port: UInt16) -> FailureReason {
+    .init("nothing listened on port \(port)", [.kind("nothing-listened-on-port")])
   }
 
   /// Returns the reason why the server has not recovered from the faults, or nil if it has.
   ///
   /// - Parameter hasClients: whether a workload checks the service too.
-  func unrecoveredReason(on host: MachineHost, hasClients: Bool) -> String? {
-    guard host.orders.stop == nil else { return "its server was stopped" }
+  func unrecoveredReason(on host: MachineHost, hasClients: Bool) -> FailureReason? {
+    guard host.orders.stop == nil else { return .init("its server was stopped", [.kind("its-server-was-stopped")]) }
     guard phase == .running else { return notReadyReason(on: host) }
     let stack = host.network.stack
     if let port = settings.readiness?.port, stack.listener(on: port) == nil {
-      return "nothing listened on port \(port)"
+      return Self.nothingListened(on: port)
     }
-    if awaitsHealth { return "the health check \(lastFailure ?? "had not ended")" }
+    if awaitsHealth {
+      let failure = lastFailure ?? .init("had not ended", [.kind("had-not-ended")])
+      return .init("the health check \(failure)", [.kind("health-check")] + failure.clues)
+    }
     // Many servers write the readiness line only at their first start.
     if awaitedLine != nil { return hasClients && stack.acceptsConnections ? nil : notReadyReason(on: host) }
     return check != nil || lateCheck != nil ? notReadyReason(on: host) : nil
@@ -336,7 +352,7 @@ final class ServerNode: HostRole {
     guard let healthCheck else { return }
     if let result = try healthCheck.advance(on: host) {
       if (result.failure == nil) != (lastFailure == nil) {
-        host.note("the health check \(result.failure ?? "has passed")")
+        host.note("the health check \(result.failure?.description ?? "has passed")")
       }
       lastFailure = result.failure
       host.stepObservations.health.append(result.failure)

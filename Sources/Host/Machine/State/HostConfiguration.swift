@@ -20,7 +20,7 @@ struct HostConfiguration {
   /// The initial file system model for a disk, or nil if no fault requires file system modeling.
   let fileSystem: FileSystem?
   /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
-  private let allowedLosses: Set<String>?
+  let allowedLosses: Set<LostChange.Subject>?
   private let probes: FunctionProbes?
   private let allowedExits: [String]
   /// See `Scenario.syncAt`.
@@ -63,16 +63,10 @@ struct HostConfiguration {
     return observer
   }
 
-  /// Returns a predicate that takes the description of an unsynced change and returns whether a power loss may
-  /// discard that change. Returns nil if all unsynced changes may be discarded.
-  func lossFilter(forHostNamed name: String) -> ((String) -> Bool)? {
-    allowedLosses.map { allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
-  }
-
   /// Whether the run continues after a process has ended in this way. See `Scenario.allowedExits`.
   func allows(_ failure: ProcessFailure) -> Bool {
     guard !allowedExits.isEmpty, case .program(let invariant) = failure.cause else { return false }
-    let symptom = Symptom(invariant: "\(invariant)", ofProcess: failure.detail)
+    let symptom = Symptom("\(invariant)", failure.clues)
     return Symptom.isExit(symptom.id) && allowedExits.contains(where: symptom.matches)
   }
 }

@@ -203,7 +203,8 @@ final class TemplateRun {
       guard let result = try job.advance(on: host) else { continue }
       running.removeAll { $0.job === job }
       if let failure = result.failure {
-        throw ProcessFailure(violating: "test-passes", "failed a test: \(failure)")
+        throw ProcessFailure(
+          violating: "test-passes", "failed a test: \(failure)", clues: [.name(command.name)] + failure.clues)
       }
       host.stepObservations.assertions.append(.awaited(property: command.success, holds: true))
       let isBesideDrivers = command.kind == .anytime && commands.contains(where: \.kind.isDriver)

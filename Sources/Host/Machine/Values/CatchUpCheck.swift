@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 
@@ -20,7 +21,7 @@ struct CatchUpCheck {
 
   enum Result {
     case caughtUp(String)
-    case failed(String, cause: String)
+    case failed(String, clues: [Clue])
     case unknown(String)
   }
 
@@ -86,7 +87,7 @@ struct CatchUpCheck {
       result = .failed(
         "\(node.name) repeats work without progress: from \(HumanFormat.moment(since.nanoseconds)) to "
           + "\(HumanFormat.moment(observation.at.nanoseconds)), without a fault, its \(name) changed \(count) times "
-          + "and its \(value) \(position)", cause: "endless \(name)")
+          + "and its \(value) \(position)", clues: [.kind("endless"), .name(name)])
     }
   }
 
@@ -110,6 +111,6 @@ struct CatchUpCheck {
     }
     result = .failed(
       "\(node.name) did not catch up: its \(value) was \(position.text), although \(target.name) had reached "
-        + "\(target.text) more than \(HumanFormat.duration(limit.count)) earlier", cause: "lagging")
+        + "\(target.text) more than \(HumanFormat.duration(limit.count)) earlier", clues: [.kind("lagging")])
   }
 }

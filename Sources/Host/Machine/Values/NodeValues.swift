@@ -187,7 +187,7 @@ final class ValueProbe: HostTask {
       if result.failure == nil, let text, !text.isEmpty {
         report.values[name] = source.names[text] ?? text
       } else {
-        let lines = result.failure.map { [$0] } ?? result.output.map(host.secrets.sanitized)
+        let lines = result.failure.map { [$0.description] } ?? result.output.map(host.secrets.sanitized)
         host.configuration.monitor.missing.consider(lines, for: name, like: source.match ?? "")
       }
     }

@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
@@ -18,6 +19,7 @@ struct ValueObservation {
 struct ValueViolation {
   let invariant: StaticText
   let detail: String
+  var clues: [Clue] = []
 }
 
 /// What the reports of a run have shown about one rule that was not violated.
@@ -98,7 +100,8 @@ struct AgreementCheck: ValueCheck {
     return ValueViolation(
       invariant: "agree",
       detail:
-        "“\(value)” differs for \(place): \(first.text) on \(first.origin), and \(text) on \(observation.origin)")
+        "“\(value)” differs for \(place): \(first.text) on \(first.origin), and \(text) on \(observation.origin)",
+      clues: [.name(value)])
   }
 
   var evidence: ValueEvidence {
@@ -145,7 +148,7 @@ struct MonotonicCheck: ValueCheck {
     return ValueViolation(
       invariant: old.hasRestarted ? "durable" : "monotonic",
       detail: "“\(value)” fell from \(old.text) at \(HumanFormat.moment(old.at.nanoseconds)) to \(text) on "
-        + observation.origin + (old.hasRestarted ? ", after a restart" : ""))
+        + observation.origin + (old.hasRestarted ? ", after a restart" : ""), clues: [.name(value)])
   }
 
   var evidence: ValueEvidence {

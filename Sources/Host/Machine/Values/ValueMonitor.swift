@@ -128,11 +128,12 @@ final class ValueMonitor {
     let name = rules.invariant.kind.rawValue
     if let violation = rules.violation {
       var finding = Finding(name: name, outcome: .violated, detail: "\(violation.invariant) was violated")
-      finding.symptom = Symptom(invariant: violation.invariant.description, ofProcess: violation.detail)
+      finding.invariant = violation.invariant.description
+      finding.symptom = Symptom(violation.invariant.description, violation.clues)
       return finding
     }
-    for case .failed(let detail, let cause) in rules.catchUps.compactMap(\.result) {
-      return Finding(violated: name, detail: detail, cause: cause)
+    for case .failed(let detail, let clues) in rules.catchUps.compactMap(\.result) {
+      return Finding(violated: name, detail: detail, clues: clues)
     }
     let evidence = evidence(of: rules)
     for case .lacking(let reason) in evidence {

@@ -47,22 +47,20 @@ package final class SharedVolume {
   /// loss, but no power loss was ever applied to it because another machine was still using it.
   fileprivate var isUntested: Bool { hasData && hasSkippedPowerLoss && !hasLostPower }
 
-  /// Handles a power loss on a machine that mounts the volume. Returns a description of each lost change.
+  /// Handles a power loss on a machine that mounts the volume. Returns the lost changes.
   ///
   /// - Parameter isInUse: whether another machine that mounts the volume is still running. If so, the unsynced
   ///   changes are kept, because that machine may have read them.
-  package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String]
-  {
+  package func losePower(
+    keeping survival: Survival, of host: String, isInUse: Bool, allowed: Set<LostChange.Subject>?
+  ) -> [LostChange] {
     guard !isInUse else {
       hasSkippedPowerLoss = hasSkippedPowerLoss || disk.hasUnsyncedChanges
       return []
     }
     hasLostPower = true
     disk.endProcesses()
-    let prefix = "in the volume \(name), "
-    return disk.losePower(keeping: survival, mayLose: mayLose.map { test in { test(prefix + $0) } }).map {
-      prefix + $0
-    }
+    return disk.losePower(keeping: survival, of: host, volume: name, allowed: allowed)
   }
 }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import FaultlineExecutor
+import FaultlineGroups
 import FaultlineOutcomes
 import FaultlinePolicies
 import FaultlineStore
@@ -165,7 +166,7 @@ struct ScoreCommand: ParsableCommand {
       let summary = try results.summary()
       guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return (plan, results) }
       let index = programs.firstIndex { failure.settings.contains($0.yaml) }
-      guard let index, programs[index].isVerified, failure.sentence.contains(PolicyProcesses.nondeterminismReport)
+      guard let index, programs[index].isVerified, failure.fingerprint == PolicyProcesses.nondeterminismSymptom.id
       else {
         let hint = isSandboxed && index != nil ? Self.sandboxHint : ""
         throw CommandError(
@@ -198,7 +199,7 @@ struct ScoreCommand: ParsableCommand {
     }
     // A policy that prevents all effects of a fault makes its run inconclusive, which is no reason to doubt its score.
     let doubtful = try results.summary().groups.filter {
-      $0.verdict == .inconclusive && !$0.sentence.contains("had no effect")
+      $0.verdict == .inconclusive && $0.fingerprint != Symptom.faultWithoutEffect.id
     }
     if !doubtful.isEmpty, !quiet {
       Terminal.log(

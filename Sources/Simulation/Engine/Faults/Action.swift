@@ -11,6 +11,8 @@ package protocol Action: HostFault {
   /// Whether the fault stays active for its full duration. If so, any servers that it stopped remain stopped until
   /// it ends.
   var lasts: Bool { get }
+  /// Whether the action leaves its servers suspended by `SIGSTOP`.
+  var suspendsServers: Bool { get }
 }
 
 package struct ActionStep: Sendable {
@@ -76,6 +78,7 @@ struct ActionProgress: Hashable, Sendable {
 }
 
 extension Action {
+  package var suspendsServers: Bool { false }
   /// Whether the action retires a node, changing the cluster's membership.
   package var retires: Bool { steps.contains { if case .retire = $0.kind { true } else { false } } }
   /// Whether the action terminates a server, which may then lose unpersisted state.

@@ -116,7 +116,7 @@ extension Simulation {
     faults.credit(.changesLost, fault: Int32(fault.index), count: UInt64(losses.count))
     // The latest losses come first, and explain most failures.
     for loss in losses.prefix(20) { write("(\(loss))", isHighlighted: true, by: index) }
-    faults.records[fault.index].occurrences[fault.occurrence].losses += losses.map { "\(plan.names[index]): \($0)" }
+    faults.records[fault.index].occurrences[fault.occurrence].losses += losses
   }
 
   /// Crashes a process and, if the `DiskBudget` allows the data loss, replaces its disk with an empty one.

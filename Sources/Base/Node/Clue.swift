@@ -1,0 +1,39 @@
+import FaultlineTelemetry
+
+/// A fact that tells a failure from others of the same check. The ID of a finding is computed from its clues alone, so
+/// a clue never holds a sentence that Faultline wrote.
+package enum Clue: Hashable, Sendable {
+  /// The kind of failure, such as `late`. Users commit IDs that contain it, so it must not be reworded.
+  case kind(StaticText)
+  /// The name of the node that failed. Only its role counts.
+  case node(String)
+  case exitCode(Int32)
+  case signal(Int32)
+  /// A name that is the same in every run, such as that of an assertion, a test or an anomaly.
+  case name(String)
+  /// A line from a program or a client, whose numbers may differ between runs.
+  case message(String)
+  /// A line that a program wrote some time before it failed, and that may be unrelated.
+  case earlierMessage(String)
+
+  /// Returns the clue with `transform` applied to the text that came from a program.
+  package func mappingText(_ transform: (String) -> String) -> Clue {
+    switch self {
+    case .kind, .node, .exitCode, .signal: self
+    case .name(let text): .name(transform(text))
+    case .message(let text): .message(transform(text))
+    case .earlierMessage(let text): .earlierMessage(transform(text))
+    }
+  }
+}
+
+/// Why something failed, as a clause for a message and as the clues that identify it.
+package struct FailureReason: Hashable, Sendable, CustomStringConvertible {
+  package let description: String
+  package let clues: [Clue]
+
+  package init(_ description: String, _ clues: [Clue]) {
+    self.description = description
+    self.clues = clues
+  }
+}
