@@ -24,7 +24,7 @@ package struct RunResult: Hashable, Sendable {
   package let events: UInt64
   package internal(set) var recording: Recording
   /// The violations that the checker found.
-  package internal(set) var violations: [Violation]
+  package var violations: [Violation]
   /// The run's findings, starting with one for each expectation. Further findings report a limit that a real
   /// process hit, or explain why the result is inconclusive. If the run stopped early, all expectations except
   /// safety are inconclusive.

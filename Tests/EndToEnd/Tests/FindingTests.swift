@@ -207,6 +207,34 @@ struct FindingTests {
     #expect(hung.status == 1 && hung.states.contains { $0.key.contains("recovers-") && $0.value == "new" })
   }
 
+  @Test("Accepting an error does not accept another one that differs only after a quoted name")
+  func quotedName() throws {
+    let project = try Project()
+    func hunt(failingWith error: String) throws -> (status: Int32, states: [String: String]) {
+      let scenario = """
+        faultline: 1
+        name: store
+        duration: 3s
+        cluster:
+          nodes: 1
+          program: server
+          server:
+            command: |
+              if test -e started; then echo 'error: cannot open “a.db”: \(error)' >&2; exit 1; fi
+              touch started; sync; exec sleep infinity
+        hunt: {without: [power, stop, hold_thread, disk, clock, slow, latency, link, partition]}
+        expect: [safety]
+        """
+      try project.write(scenario, to: "store.yaml")
+      return try project.states(
+        "hunt", "store.yaml", "--runs=6", "--jobs=1", "--shrink=1ms", "--fresh", "--no-report", "--fail-fast")
+    }
+    try project.accept("exit-1-cannot-open-db-locked")
+    #expect(try hunt(failingWith: "locked").states["exit-1-cannot-open-db-locked"] == "accepted")
+    let other = try hunt(failingWith: "corrupt")
+    #expect(other.status == 1 && other.states["exit-1-cannot-open-db-corrupt"] == "new")
+  }
+
   @Test("A findings file that cannot be read is an error")
   func unreadableFile() throws {
     let project = try Project()
