@@ -13,8 +13,8 @@ package struct DataFile: Hashable, Sendable {
   /// The keys that a scenario uses to reference a data file.
   package static let keys = ["file", "digest"]
 
-  package var written: CanonicalYAML.Pairs {
-    [("file", CanonicalYAML.quoted(path)), ("digest", CanonicalYAML.quoted(digest))]
+  package var written: Tree.Pairs {
+    [("file", Tree.string(path)), ("digest", Tree.string(digest))]
   }
 
   /// Returns the JSON Schema of a file reference, with the additional keys in `others`.

@@ -13,7 +13,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
       read: { field throws(ScenarioError) in
         Value(try field.integer(in: UInt64(bounds.lowerBound)...UInt64(bounds.upperBound)))
       },
-      write: { "\($0)" }, schema: schema())
+      write: { .number($0) }, schema: schema())
   }
 
   /// A size in bytes, such as 64kB.
@@ -25,7 +25,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
             try Units.size(text, in: bounds)
           })
       },
-      write: { Units.sizeText(UInt64($0)) }, schema: ScenarioSchema.reference("size"))
+      write: { .plain(Units.sizeText(UInt64($0))) }, schema: ScenarioSchema.reference("size"))
   }
 
   /// A percentage, stored as a fixed-point integer. If `decimals` is 4, the integer is in parts per million.
@@ -38,7 +38,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
         guard bounds.contains(parts) else { throw field.mismatch(expected: expected) }
         return Value(parts)
       },
-      write: { Units.decimalText(UInt64($0), scale: decimals) + "%" },
+      write: { .plain(Units.decimalText(UInt64($0), scale: decimals) + "%") },
       schema: ScenarioSchema.reference("percentage"))
   }
 
@@ -55,7 +55,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
         guard value >= minimum else { throw field.mismatch(expected: expected) }
         return Value(value)
       },
-      write: { Units.decimalText(UInt64($0), scale: 3) },
+      write: { .plain(Units.decimalText(UInt64($0), scale: 3)) },
       schema: [
         "type": "number", "minimum": .number(Int(minimum / 1_000)), "maximum": .number(Int(maximum / 1_000)),
       ])
@@ -72,21 +72,21 @@ extension Format<UInt64> {
   /// A rate in thousandths of an operation per second.
   package static let rate = Format(
     read: { field throws(ScenarioError) in try field.quantity("a rate such as 20/s", Units.rate) },
-    write: { Units.decimalText($0, scale: 3) + "/s" }, schema: ScenarioSchema.reference("rate"))
+    write: { .plain(Units.decimalText($0, scale: 3) + "/s") }, schema: ScenarioSchema.reference("rate"))
 
   /// A bandwidth in bytes per second.
   package static let bandwidth = Format(
     read: { field throws(ScenarioError) in try field.quantity("a bandwidth such as 10MB/s", Units.bandwidth) },
-    write: Units.bandwidthText, schema: ScenarioSchema.reference("bandwidth"))
+    write: { .plain(Units.bandwidthText($0)) }, schema: ScenarioSchema.reference("bandwidth"))
 }
 
 extension Format<Nanoseconds> {
   package static let duration = Format(
-    read: { field throws(ScenarioError) in try field.duration() }, write: Units.text,
+    read: { field throws(ScenarioError) in try field.duration() }, write: Tree.duration,
     schema: ScenarioSchema.reference("duration"))
 
   package static let positiveDuration = Format(
-    read: { field throws(ScenarioError) in try field.positiveDuration() }, write: Units.text,
+    read: { field throws(ScenarioError) in try field.positiveDuration() }, write: Tree.duration,
     schema: ScenarioSchema.reference("duration"))
 
   package static func duration(_ bounds: ClosedRange<Nanoseconds>) -> Format {
@@ -106,31 +106,32 @@ extension Format<Range<Nanoseconds>> {
       guard low > .zero else { throw field.mismatch(expected: "a range that begins above 0") }
       return low..<high
     },
-    write: { "\(Units.text($0.lowerBound))..\(Units.text($0.upperBound))" },
+    write: { .plain("\(Units.text($0.lowerBound))..\(Units.text($0.upperBound))") },
     schema: ScenarioSchema.reference("range"))
 }
 
 extension Format<Distribution> {
   package static let distribution = Format(
-    read: { field throws(ScenarioError) in try field.distribution() }, write: CanonicalYAML.distribution,
+    read: { field throws(ScenarioError) in try field.distribution() }, write: Tree.distribution,
     schema: ScenarioSchema.reference("distribution"))
 }
 
 extension Format<Ratio> {
   package static let percentage = Format(
-    read: { field throws(ScenarioError) in try field.percentage() }, write: Units.text,
+    read: { field throws(ScenarioError) in try field.percentage() }, write: { .plain(Units.text($0)) },
     schema: ScenarioSchema.reference("percentage"))
 }
 
 extension Format<Bool> {
   package static let flag = Format(
-    read: { field throws(ScenarioError) in try field.flag() }, write: { "\($0)" }, schema: ["type": "boolean"])
+    read: { field throws(ScenarioError) in try field.flag() }, write: { .plain("\($0)") },
+    schema: ["type": "boolean"])
 }
 
 extension Format where Value: CaseIterable & RawRepresentable<String> & Sendable {
   package static var word: Format {
     Format(
-      read: { field throws(ScenarioError) in try field.word(Value.self) }, write: { $0.rawValue },
+      read: { field throws(ScenarioError) in try field.word(Value.self) }, write: { .plain($0.rawValue) },
       schema: ["enum": .words(Value.allCases.map(\.rawValue))])
   }
 }
@@ -148,7 +149,7 @@ extension Format {
         guard !words.isEmpty else { throw field.mismatch(expected: "a list of \(what)") }
         return words
       },
-      write: { CanonicalYAML.list($0.map(\.rawValue)) },
+      write: { Tree.list($0.map { .plain($0.rawValue) }) },
       schema: ["type": "array", "items": Format<Word>.word.schema])
   }
 }
@@ -163,7 +164,7 @@ extension Format where Value: Equatable & Sendable {
         guard let pair = pairs.first(where: { $0.word == word }) else { throw field.mismatch(expected: "a word") }
         return pair.value
       },
-      write: { value in pairs.first { $0.value == value }?.word ?? "" },
+      write: { value in .plain(pairs.first { $0.value == value }?.word ?? "") },
       schema: ["enum": .words(pairs.map(\.word))])
   }
 }
@@ -176,7 +177,7 @@ extension Format {
         if case .text(word, plain: true) = field.value.content { return nil }
         return try self.read(field)
       },
-      write: { $0.map(self.write) ?? word }, schema: ["anyOf": [schema, ["const": .text(word)]]])
+      write: { $0.map(self.write) ?? .plain(word) }, schema: ["anyOf": [schema, ["const": .text(word)]]])
   }
 }
 
@@ -189,16 +190,13 @@ extension Format<[String: String]> {
       for (key, value) in entries { texts[key] = try value.text("a string") }
       return texts
     },
-    write: { texts in
-      CanonicalYAML.map(
-        texts.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), CanonicalYAML.quoted($0.value)) })
-    },
+    write: { .map(sorting: $0.mapValues(Tree.string)) },
     schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
 }
 
 extension Format<String> {
   package static let text = Format(
-    read: { field throws(ScenarioError) in try field.text("a string") }, write: CanonicalYAML.quoted,
+    read: { field throws(ScenarioError) in try field.text("a string") }, write: Tree.string,
     schema: ["type": "string"])
 }
 
@@ -215,7 +213,7 @@ extension Format<[String]> {
         if case .list(let elements) = field.value.content, elements.isEmpty { return [] }
         return try field.oneOrMore(expected).map(read)
       },
-      write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
+      write: { Tree.list($0.map(Tree.string)) },
       schema: ["type": ["string", "array"], "items": ["type": "string"]])
   }
 }

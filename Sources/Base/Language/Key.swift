@@ -2,8 +2,8 @@
 package struct Format<Value>: Sendable {
   /// Parses a value. Errors include the source location, the value found and what was expected.
   package let read: @Sendable (Field) throws(ScenarioError) -> Value
-  /// Serializes a value as single-line canonical YAML that round-trips through `read`.
-  package let write: @Sendable (Value) -> String
+  /// Returns the canonical form of a value, which round-trips through `read`.
+  package let write: @Sendable (Value) -> Tree
   private let makeSchema: @Sendable () -> SchemaValue
 
   /// A JSON Schema that accepts every value that `read` accepts, and possibly more.
@@ -12,7 +12,7 @@ package struct Format<Value>: Sendable {
   /// Creates a format. `schema` is evaluated lazily, because building a section's schema costs more than parsing a
   /// scenario.
   package init(
-    read: @escaping @Sendable (Field) throws(ScenarioError) -> Value, write: @escaping @Sendable (Value) -> String,
+    read: @escaping @Sendable (Field) throws(ScenarioError) -> Value, write: @escaping @Sendable (Value) -> Tree,
     schema: @autoclosure @escaping @Sendable () -> SchemaValue
   ) {
     self.read = read
@@ -43,8 +43,8 @@ extension Format {
 package struct Key<Settings: Sendable>: Sendable {
   package let name: String
   package let read: @Sendable (Field, inout Settings) throws(ScenarioError) -> Void
-  /// Returns the key's value in the given settings as YAML, or nil if the key is unset.
-  package let value: @Sendable (Settings) -> String?
+  /// Returns the key's value in the given settings, or nil if the key is unset.
+  package let value: @Sendable (Settings) -> Tree?
   /// Whether the key is serialized for the given settings.
   private var isWritten: @Sendable (Settings) -> Bool = { _ in true }
   /// A description of the default, if the default is not a constant.
@@ -108,7 +108,7 @@ package struct Key<Settings: Sendable>: Sendable {
   private init(
     _ name: String, _ explanation: String, schema: @escaping @Sendable () -> SchemaValue,
     read: @escaping @Sendable (Field, inout Settings) throws(ScenarioError) -> Void,
-    value: @escaping @Sendable (Settings) -> String?
+    value: @escaping @Sendable (Settings) -> Tree?
   ) {
     self.name = name
     makeExplanation = { explanation }
@@ -135,7 +135,7 @@ package struct Key<Settings: Sendable>: Sendable {
     self.init(
       name, section.explanation, schema: { section.schema },
       read: { field, settings throws(ScenarioError) in settings = try section.read(field, over: settings) },
-      value: { CanonicalYAML.map(section.write($0)) })
+      value: { Tree.map(section.write($0)) })
     makeRows = { section.rows }
   }
 
@@ -155,7 +155,7 @@ package struct Key<Settings: Sendable>: Sendable {
           settings[keyPath: isOn] = try field.word(of: ["off", "on"]) == "on"
         }
       },
-      value: { $0[keyPath: isOn] ? map.value($0) : "off" })
+      value: { $0[keyPath: isOn] ? map.value($0) : .plain("off") })
     makeRows = { section.rows }
   }
 
@@ -176,8 +176,8 @@ package struct Key<Settings: Sendable>: Sendable {
     return key
   }
 
-  /// Serializes the value as YAML. Returns nil if the key should be omitted.
-  package func write(_ settings: Settings) -> String? { isWritten(settings) ? value(settings) : nil }
+  /// Returns the value, or nil if the key should be omitted.
+  package func write(_ settings: Settings) -> Tree? { isWritten(settings) ? value(settings) : nil }
 
   /// Serializes the key only if `isWritten` returns true. Use this for keys that are invalid or redundant with some
   /// settings.
@@ -242,14 +242,14 @@ package struct Section<Settings: Sendable>: Sendable {
     return settings
   }
 
-  package func write(_ settings: Settings) -> CanonicalYAML.Pairs {
+  package func write(_ settings: Settings) -> Tree.Pairs {
     keys.compactMap { key in key.write(settings).map { (key.name, $0) } }
   }
 
   /// The format of a key whose value is this section.
   package var format: Format<Settings> {
     Format(
-      read: { field throws(ScenarioError) in try read(field) }, write: { CanonicalYAML.map(write($0)) },
+      read: { field throws(ScenarioError) in try read(field) }, write: { Tree.map(write($0)) },
       schema: schema)
   }
 
@@ -267,8 +267,8 @@ package struct Section<Settings: Sendable>: Sendable {
     keys.map { key in
       var value = key.schema
       value.describe(key.explanation)
-      if hasDefaults, !key.isRequired, key.otherwise == nil, let text = key.value(standard),
-        let plain = SchemaValue(plain: text)
+      if hasDefaults, !key.isRequired, key.otherwise == nil, let tree = key.value(standard),
+        let plain = SchemaValue(plain: tree)
       {
         value.append("default", plain)
       }

@@ -9,9 +9,10 @@ package enum SchemaValue: Sendable {
 
   package static func words(_ words: [String]) -> SchemaValue { .list(words.map(SchemaValue.text)) }
 
-  /// Converts a canonical YAML scalar. Returns nil for a map or a list.
-  package init?(plain text: String) {
-    guard let first = text.first, first != "{", first != "[" else { return nil }
+  /// Converts a scalar. Returns nil for null, a map or a list.
+  package init?(plain tree: Tree) {
+    guard case .text = tree.content, !tree.isNull else { return nil }
+    let text = tree.description
     self =
       text == "true" || text == "false" ? .truth(text == "true") : Int(text).map(SchemaValue.number) ?? .text(text)
   }

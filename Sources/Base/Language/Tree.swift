@@ -1,7 +1,7 @@
-/// A parsed YAML document: scalars, lists and maps with their source locations. Aliases are resolved. Scalars
-/// remain strings until a field parses them, for example as a number or a duration.
-package struct Tree: Equatable, Sendable {
-  package enum Content: Equatable, Sendable {
+/// A YAML document, parsed or to be written: scalars, lists and maps with their source locations. Aliases are resolved.
+/// Scalars remain strings until a field parses them, for example as a number or a duration.
+package struct Tree: Hashable, Sendable {
+  package enum Content: Hashable, Sendable {
     /// A scalar. `plain` is true if it was unquoted.
     case text(String, plain: Bool)
     case list([Tree])
@@ -9,10 +9,12 @@ package struct Tree: Equatable, Sendable {
     case map([Entry])
   }
 
-  package struct Entry: Equatable, Sendable {
+  package struct Entry: Hashable, Sendable {
     package let key: String
     package let location: FileLocation
     package var value: Tree
+    /// Whether the key is written in quotes even if it needs none.
+    package var quotesKey = false
 
     package init(key: String, location: FileLocation, value: Tree) {
       self.key = key
@@ -27,6 +29,8 @@ package struct Tree: Equatable, Sendable {
   package var height = 0
   /// The number of alias expansions in this tree, nested ones included.
   package var aliases = 0
+  /// Whether a document shows each entry or element on a line of its own.
+  package var isBlock = false
 
   package init(location: FileLocation, content: Content) {
     self.location = location

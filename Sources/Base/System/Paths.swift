@@ -68,19 +68,38 @@ extension Format<[String]> {
       }
       return found
     },
-    write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
+    write: { Tree.list($0.map(Tree.string)) },
     schema: ["type": "array", "items": ["type": ["string", "number", "boolean"]], "minItems": 1])
 }
 
-/// Rewrites the data file and policy command paths in a canonical scenario to be relative to `directory`.
-package func withPortablePaths(_ yaml: String, in directory: String) -> String {
-  // The last alternative skips all other strings, whose content may look like one of the keys.
-  let pattern = /\{file: "([^"\\]*)"|policy: \{command: \["([^\]\\]*)"\]|"(?:[^"\\]|\\.)*+"/
-  return yaml.replacing(pattern.matchingSemantics(.unicodeScalar)) { match -> String in
-    if let path = match.1 { return "{file: " + CanonicalYAML.quoted(relativePath(String(path), from: directory)) }
-    guard let command = match.2 else { return String(match.0) }
-    let arguments = CommandResolver.portable(command.components(separatedBy: "\", \""), in: directory)
-    return "policy: {command: " + Format.command.write(arguments)
+extension Tree {
+  /// Returns a written scenario with the paths of its data files and policy commands relative to `directory`.
+  package func withPortablePaths(in directory: String) -> Tree {
+    var tree = self
+    switch content {
+    case .text: break
+    case .list(let elements): tree.content = .list(elements.map { $0.withPortablePaths(in: directory) })
+    case .map(var entries):
+      for index in entries.indices { entries[index].value = entries[index].value.withPortablePaths(in: directory) }
+      // The keys that users choose, such as the names of variables, are quoted.
+      let keys = entries.map { $0.quotesKey ? "" : $0.key }
+      if keys.starts(with: DataFile.keys), let path = entries[0].value.text {
+        entries[0].value = .string(relativePath(path, from: directory))
+      }
+      if let index = keys.firstIndex(of: "policy") { entries[index].value.makeCommandPortable(in: directory) }
+      tree.content = .map(entries)
+    }
+    return tree
+  }
+
+  private var text: String? { if case .text(let text, _) = content { text } else { nil } }
+
+  private mutating func makeCommandPortable(in directory: String) {
+    guard case .map(var entries) = content, let index = entries.firstIndex(where: { $0.key == "command" }),
+      case .list(let words) = entries[index].value.content
+    else { return }
+    entries[index].value = Format.command.write(CommandResolver.portable(words.compactMap(\.text), in: directory))
+    content = .map(entries)
   }
 }
 

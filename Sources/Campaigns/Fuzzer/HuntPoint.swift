@@ -99,14 +99,14 @@ package struct HuntPoint: Sendable {
       $0.expectations.removeAll { $0 == .noLeaks }
       $0.expectations = $0.expectationsUnderAnyFault + outages
     }
-    let cached = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
+    let cached = plain.enabling(.reusedSetup) ?? plain
     // The lookups show which dependencies are found by name.
     let hasServices = scenario.cluster.program.processes?.hasServices == true
-    baseline = (hasServices ? cached.setting("cluster.server.dns", to: "true") : nil) ?? cached
+    baseline = (hasServices ? cached.enabling(.nameServer) : nil) ?? cached
     checksLeaks = scenario.expectations.contains(.noLeaks)
     uncheckedNotice = scenario.notice(
       ofExpectationsMissingIn: baseline.changed { $0.expectations.append(.noLeaks) })
-    shuffled = baseline.setting("cluster.server.threads", to: "random")
+    shuffled = baseline.enabling(.randomThreads)
     let hosts = baseline.hosts
     let limited = ScenarioReader.faultContext(of: baseline)
     context = FaultContext(hosts: hosts, links: limited.links, resources: limited.resources)

@@ -1,7 +1,6 @@
 import FaultlineEngine
 import FaultlineLanguage
 import FaultlinePrimitives
-import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineShrinker
 import FaultlineWorkloads
@@ -83,6 +82,9 @@ extension Scenario {
     if expectations.isEmpty { expectations = [.safety] }
   }
 
-  /// Returns the scenario with `key` set to `value`; nil if the program has no such key.
-  func setting(_ key: String, to value: String) -> Scenario? { try? setting([(key, value)]) }
+  /// Returns the scenario with an option turned on; nil if its program has no such option.
+  func enabling(_ option: HuntOption) -> Scenario? {
+    guard let settings = cluster.program.processes?.enabling(option) else { return nil }
+    return changed { $0.cluster.program.settings = settings }
+  }
 }

@@ -54,16 +54,16 @@ package struct SuiteCommand {
 
   /// The `--set` arguments that replace a scenario's clients, faults, checks and variations by this suite.
   package var settings: [String] {
-    func list(_ texts: [String]) -> String { CanonicalYAML.list(texts.map(CanonicalYAML.quoted)) }
+    func list(_ texts: [String]) -> Tree { .list(texts.map(Tree.string)) }
     var variables = [("PATH", (programDirectories + [Self.systemPath]).joined(separator: ":"))]
     // This is where `pip install --user` puts its packages.
     if let home = environment["HOME"], programDirectories.contains(home + "/.local/bin") {
       variables.append(("PYTHONUSERBASE", home + "/.local"))
     }
-    let suite = CanonicalYAML.map([
-      ("command", list(arguments.map(\.escapingPlaceholders))), ("directory", CanonicalYAML.quoted(directory)),
+    let suite = Tree.map([
+      ("command", list(arguments.map(\.escapingPlaceholders))), ("directory", .string(directory)),
       ("mounts", list(mounts)),
-      ("environment", CanonicalYAML.map(variables.map { ($0, CanonicalYAML.quoted($1)) })),
+      ("environment", .map(variables.map { ($0, .string($1)) })),
     ])
     return [
       "cluster.server.client={suite: \(suite)}", "workload={type: suite}", "faults=[]", "hunt={}", "sweep={}",

@@ -357,9 +357,9 @@ package struct Shrinker {
 }
 
 extension Scenario {
-  /// The scenario after a YAML round trip; nil if it is invalid or the round trip changes it.
+  /// The scenario as the reader accepts it; nil if it is invalid or reading changes it.
   package var validated: Scenario? {
-    guard let read = try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "") else { return nil }
+    guard let read = try? ScenarioReader.read(written: ScenarioWriter.tree(self)) else { return nil }
     return read == self ? read : nil
   }
 }

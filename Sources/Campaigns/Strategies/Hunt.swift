@@ -167,7 +167,7 @@ private final class HuntSearch: Strategy {
       ScenarioFile(
         path: target.file.path,
         scenario: points[0].scenario(of: try FuzzJob.baseline(isGuided: false).trial(at: points[0]))),
-      identity: "\(wantsGuidance) \(target.file.scenario.huntText) \(points.map(\.settings)) \(summary.digest)",
+      identity: "\(wantsGuidance) \(target.file.scenario.huntSection) \(points.map(\.settings)) \(summary.digest)",
       points: points.map(\.settings), system, since: start, until: deadline)
     if record.verdict == .violation, !trials.stored.ledger.runs.contains(where: { $0.number == 0 }) {
       _ = try trials.add(report, record, point: 0)

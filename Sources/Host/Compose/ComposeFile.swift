@@ -125,7 +125,7 @@ struct ComposeFile {
       "nodes": Tree(location: location, content: .list(nodes)),
     ]
     let hasHealthChecks = nodes.contains { $0.whole.inner("server")?.inner("health") != nil }
-    var scenario = try defaults(workload: additions.whole.inner("workload"), hasHealthChecks: hasHealthChecks)
+    var scenario = defaults(workload: additions.whole.inner("workload"), hasHealthChecks: hasHealthChecks)
     scenario.merge(Tree(["cluster": Tree(cluster, at: location)], at: location))
     if let sources = variables.sources(usedIn: scenario) {
       scenario.merge(Tree(["variables": sources], at: location))
@@ -142,21 +142,22 @@ struct ComposeFile {
     return scenario
   }
 
-  private func defaults(workload: Field?, hasHealthChecks: Bool) throws(ScenarioError) -> Tree {
+  private func defaults(workload: Field?, hasHealthChecks: Bool) -> Tree {
     let type = try? workload?.inner("type")?.text("")
     let defaultChecks = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
     // The tests of a suite may make a service unhealthy on purpose.
     let hasHealthChecks = hasHealthChecks && type != TestSuite.name
-    let expectations =
-      defaultChecks.map(ExpectationParameters.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
+    let recovers = Tree.map("recovers", .map("within", .duration(.seconds(30))))
+    let expectations = defaultChecks.map(ExpectationParameters.written) + (hasHealthChecks ? [recovers] : [])
     let exemptNodes = services.filter(isExemptFromFaults).flatMap(\.nodes)
     let hasExemptNodes = !exemptNodes.isEmpty && exemptNodes.count < services.flatMap(\.nodes).count
-    let text = """
-      {faultline: 1, name: \(CanonicalYAML.word(Self.name(like: project, limit: 64))), \
-      duration: \(hasHealthChecks && workload == nil ? 80 : 30)s, expect: \(CanonicalYAML.list(expectations))\
-      \(hasExemptNodes ? ", hunt: {spare: \(CanonicalYAML.list(exemptNodes.map(CanonicalYAML.word)))}" : "")}
-      """
-    return try YAMLTree.read(text: text, file: tree.location.file) ?? tree
+    var pairs: Tree.Pairs = [
+      ("faultline", .number(1)), ("name", .word(Self.name(like: project, limit: 64))),
+      ("duration", .duration(.seconds(hasHealthChecks && workload == nil ? 80 : 30))),
+      ("expect", .list(expectations)),
+    ]
+    if hasExemptNodes { pairs.append(("hunt", .map("spare", .list(exemptNodes.map(Tree.word))))) }
+    return Tree.map(pairs).canonical(at: FileLocation(file: tree.location.file))
   }
 
   /// Whether a service is exempt from faults: either by label, or because it is a job that finishes before the

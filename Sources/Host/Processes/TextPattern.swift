@@ -69,7 +69,7 @@ extension Format<TextPattern> {
       }
       return pattern
     },
-    write: { CanonicalYAML.quoted($0.text) }, schema: ["type": "string"])
+    write: { Tree.string($0.text) }, schema: ["type": "string"])
 }
 
 extension Format<[TextPattern]> {
@@ -77,6 +77,6 @@ extension Format<[TextPattern]> {
     read: { field throws(ScenarioError) in
       try field.oneOrMore("regular expressions").map(Format<TextPattern>.pattern.read)
     },
-    write: { CanonicalYAML.list($0.map { CanonicalYAML.quoted($0.text) }) },
+    write: { Tree.list($0.map { Tree.string($0.text) }) },
     schema: ["type": ["string", "array"], "items": ["type": "string"]])
 }

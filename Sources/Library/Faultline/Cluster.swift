@@ -254,7 +254,7 @@ package struct ClusterSubject {
   init<Settings: ProgramSettings>(_ scenario: Scenario, _: Settings) {
     self.scenario = scenario
     validate = { candidate in
-      var read = try? ScenarioReader.read(text: ScenarioWriter.yaml(candidate), file: "", guest: Settings.self)
+      var read = try? ScenarioReader.read(written: ScenarioWriter.tree(candidate), guest: Settings.self)
       read?.cluster = scenario.cluster
       return read == candidate ? read : nil
     }

@@ -126,10 +126,10 @@ struct NodeSettings<Host: ScenarioHosting>: GuestSettings {
     if Host.source != nil { rate = 10_000 }
   }
 
-  /// The settings in scenario syntax, used for equality and hashing.
-  private var text: [String] { Self.keys([]).write(self).map { "\($0.key): \($0.value)" } }
-  static func == (left: Self, right: Self) -> Bool { left.nodes == right.nodes && left.text == right.text }
-  func hash(into hasher: inout Hasher) { hasher.combine(text) }
+  /// The settings as a scenario has them, used for equality and hashing.
+  private var written: Tree { .map(Self.keys([]).write(self)) }
+  static func == (left: Self, right: Self) -> Bool { left.nodes == right.nodes && left.written == right.written }
+  func hash(into hasher: inout Hasher) { hasher.combine(written) }
 
   static func keys(_ nodes: [String]) -> Section<Self> {
     Section("The settings of the program `\(name)`.", Self(nodes: nodes.count)) {

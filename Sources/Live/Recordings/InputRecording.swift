@@ -31,7 +31,7 @@ package struct InputRecording: Sendable {
       self.nodes = nodes
       self.process = process
       self.seed = seed
-      raft = program.section.map(RaftSettings.keys(nodes).format.write)
+      raft = program.section.map(RaftSettings.keys(nodes).format.write)?.description
       layout = program.section?.healing.map(ClusterLayout.init)
     }
   }

@@ -15,7 +15,7 @@ extension MeshSettings {
         if case .map = field.value.content { return try section.read(field) }
         return try field.word(of: ["off", "on"]) == "on" ? section.standard : nil
       },
-      write: { $0.map { CanonicalYAML.map(section.write($0)) } ?? "off" },
+      write: { $0.map { Tree.map(section.write($0)) } ?? .plain("off") },
       schema: ["anyOf": [["enum": ["off", "on"]], section.schema]])
   }
 }
@@ -246,7 +246,7 @@ extension Format<Intervals> {
         }
         return Intervals(times: times)
       },
-      write: { CanonicalYAML.map(Array(zip(Intervals.modes, $0.times.map(Units.text)))) },
+      write: { Tree.map(Array(zip(Intervals.modes, $0.times.map(Tree.duration)))) },
       schema: [
         "anyOf": [
           time.schema, ScenarioSchema.map("The interval in each mode.", Intervals.modes.map { ($0, time.schema) }),

@@ -49,7 +49,7 @@ extension Format<(shape: Shape, file: DataFile?)> {
         let data = try DataText(FieldReader(field.value, name: field.name, keys: DataFile.keys))
         return (.listed(try edges(of: Graph(data), nodes, field)), data.file)
       },
-      write: { $0.file.map { CanonicalYAML.map($0.written) } ?? shape.write($0.shape) },
+      write: { $0.file.map { Tree.map($0.written) } ?? shape.write($0.shape) },
       schema: ["anyOf": [shape.schema, DataFile.schema("A GraphML or edge list file.")]])
   }
 
@@ -128,21 +128,22 @@ extension Format<Shape> {
         return numbered.shape(value, seed)
       },
       write: { shape in
-        switch shape {
-        case .full: "full"
-        case .ring: "ring"
-        case .grid(let columns): "{grid: {columns: \(columns)}}"
-        case .randomGeometric(let degree, let seed): "{random: {degree: \(degree), seed: \(seed)}}"
-        case .tree(let children): "{tree: {children: \(children)}}"
-        case .smallWorld(let shortcuts, let seed): "{small_world: {shortcuts: \(shortcuts), seed: \(seed)}}"
-        case .scaleFree(let links, let seed): "{scale_free: {links: \(links), seed: \(seed)}}"
-        case .listed(let edges):
-          "{links: "
-            + CanonicalYAML.list(
-              edges.map { edge in
-                let ends = [edge.first, edge.second].map { CanonicalYAML.word(nodes[$0.index]) }
-                return CanonicalYAML.list(ends + (edge.cost == 1 ? [] : ["\(edge.cost)"]))
-              }) + "}"
+        func numbered(_ kind: String, _ key: String, _ number: Int, seed: UInt64? = nil) -> Tree {
+          .map(kind, .map([(key, .number(number))] + (seed.map { [("seed", .number($0))] } ?? [])))
+        }
+        func link(_ edge: Edge) -> Tree {
+          let ends = [edge.first, edge.second].map { Tree.word(nodes[$0.index]) }
+          return .list(ends + (edge.cost == 1 ? [] : [.number(edge.cost)]))
+        }
+        return switch shape {
+        case .full: .plain("full")
+        case .ring: .plain("ring")
+        case .grid(let columns): numbered("grid", "columns", columns)
+        case .randomGeometric(let degree, let seed): numbered("random", "degree", degree, seed: seed)
+        case .tree(let children): numbered("tree", "children", children)
+        case .smallWorld(let shortcuts, let seed): numbered("small_world", "shortcuts", shortcuts, seed: seed)
+        case .scaleFree(let links, let seed): numbered("scale_free", "links", links, seed: seed)
+        case .listed(let edges): .map("links", .list(edges.map(link)))
         }
       },
       schema: [

@@ -138,9 +138,9 @@ extension TrafficShape {
     speed = UInt64(fitting.rounded())
   }
 
-  private var written: String {
+  private var written: Tree {
     let pairs = trace.map { $0.file.written + [("speed", Self.speed.write(speed))] } ?? Self.keys(kind).write(self)
-    return CanonicalYAML.map([(kind.rawValue, CanonicalYAML.map(pairs))])
+    return .map(kind.rawValue, .map(pairs))
   }
 
   static let list = Format<[TrafficShape]>(
@@ -157,7 +157,7 @@ extension TrafficShape {
         return shape
       }
     },
-    write: { CanonicalYAML.list($0.map(\.written)) },
+    write: { Tree.list($0.map(\.written)) },
     schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
 
   private static var schema: SchemaValue {

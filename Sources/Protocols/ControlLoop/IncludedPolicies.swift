@@ -19,6 +19,9 @@ extension Policy {
   ///
   /// - Parameter remedies: any of `throttle`, `degrade` and `scale_up`.
   package static func always(_ remedies: [Remedy]) -> Policy { Policy(Always(remedies: remedies)) }
+
+  /// Nil unless the policy is a fixed configuration.
+  package var permanentRemedies: [Remedy]? { (base as? Always)?.remedies }
 }
 
 private struct Always: LoopController {

@@ -127,7 +127,7 @@ extension Sensor {
         }
         return value
       },
-      write: { isDuration ? Units.text(Nanoseconds(Int64(($0 * 1e9).rounded()))) : "\($0)" },
+      write: { isDuration ? .duration(Nanoseconds(Int64(($0 * 1e9).rounded()))) : .plain("\($0)") },
       schema: ["type": ["string", "number"]]
     ).orNil("off")
   }
@@ -182,7 +182,7 @@ extension Format {
         }
         return chosen
       },
-      write: { CanonicalYAML.list($0.map(name)) },
+      write: { Tree.list($0.map(name).map(Tree.plain)) },
       schema: ["type": "array", "items": ["enum": .words(all.map(name))]])
   }
 }

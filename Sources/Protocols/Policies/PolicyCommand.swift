@@ -107,6 +107,6 @@ extension Format<[Policy.Phase]> {
       guard !named.contains(.loop) || named.count == 1 else { throw field.mismatch(expected: expected) }
       return Policy.Phase.allCases.filter(named.contains)
     },
-    write: { $0.count == 1 ? $0[0].rawValue : CanonicalYAML.list($0.map(\.rawValue)) },
+    write: { $0.count == 1 ? .plain($0[0].rawValue) : .list($0.map { .plain($0.rawValue) }) },
     schema: ["anyOf": [Format<Policy.Phase>.word.schema, Format.words("phases").schema]])
 }

@@ -24,7 +24,7 @@ extension Key {
         let name = try field.word(of: policies.map(\.name))
         return (policies.first { $0.name == name } ?? .guarded, nil)
       },
-      write: { $0.command.map(PolicyCommand.keys.format.write) ?? $0.policy.yaml },
+      write: { $0.command.map(PolicyCommand.keys.format.write) ?? $0.policy.written },
       schema: ["anyOf": permanent.isEmpty ? [named, external] : [named, external, always]])
     return Key(
       "policy", format, "The remediation policy: \(names), or an external program.",
@@ -38,8 +38,11 @@ extension Key {
 }
 
 extension Policy {
-  /// The value of the `policy` key that selects this policy. The name of a fixed configuration is already a YAML map.
-  package var yaml: String { name.hasPrefix("{always: ") ? name : CanonicalYAML.word(name) }
+  /// The value of the `policy` key that selects this policy.
+  package var written: Tree {
+    guard let permanentRemedies else { return .word(name) }
+    return .map("always", .list(permanentRemedies.map { .plain($0.word) }))
+  }
 
   fileprivate static func always(_ field: Field, among remedies: [Remedy]) throws(ScenarioError) -> Policy {
     let list = try FieldReader(field.value, name: field.name, keys: ["always"]).required("always")
@@ -64,7 +67,7 @@ extension Format<RemedySet> {
         }
         return all.allSatisfy(remedies.contains) ? .all : remedies
       },
-      write: { CanonicalYAML.list(all.filter($0.contains).map(\.word)) },
+      write: { Tree.list(all.filter($0.contains).map { .plain($0.word) }) },
       schema: ["type": "array", "items": ["enum": .words(names)]])
   }
 }

@@ -24,7 +24,7 @@ extension Format<Distribution> {
       let (low, high) = try field.durationRange()
       return .uniform(low, high)
     },
-    write: CanonicalYAML.distribution,
+    write: Tree.distribution,
     schema: ["anyOf": [Format<Range<Nanoseconds>>.range.schema, distribution.schema]]
   ).checked { timeout, field throws(ScenarioError) in
     guard timeout.minimum == .zero else { return }

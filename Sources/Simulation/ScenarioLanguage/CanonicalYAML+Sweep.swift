@@ -1,15 +1,12 @@
 import FaultlineLanguage
 import FaultlineScenarios
 
-extension CanonicalYAML {
-  static func sweep(_ plan: SweepPlan) -> String {
+extension Tree {
+  static func sweep(_ plan: SweepPlan) -> Tree {
     var pairs: Pairs = []
-    if let seeds = plan.seeds { pairs.append(("seeds", "\(seeds.lowerBound)..\(seeds.upperBound)")) }
+    if let seeds = plan.seeds { pairs.append(("seeds", plain("\(seeds.lowerBound)..\(seeds.upperBound)"))) }
     if !plan.variations.isEmpty {
-      let vary = plan.variations.map { variation in
-        (isPlain(variation.key) ? variation.key : quoted(variation.key), list(variation.alternatives))
-      }
-      pairs.append(("vary", map(vary)))
+      pairs.append(("vary", map(plan.variations.map { ($0.key, list($0.alternatives)) })))
     }
     return map(pairs)
   }

@@ -3,24 +3,24 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 
-extension CanonicalYAML {
+extension Tree {
   static func choice(_ choice: NamedChoice, _ hosts: Hosts) -> Pairs {
     var pairs: Pairs
     switch choice.subject {
     case .message(let kind, let from, let to):
       pairs = [
-        ("message", hosts.program.messageKinds[Int(kind)]), ("from", word(hosts.name(of: from))),
-        ("to", word(hosts.name(of: to))), ("number", "\(choice.number)"),
+        ("message", plain(hosts.program.messageKinds[Int(kind)])), ("from", word(hosts.name(of: from))),
+        ("to", word(hosts.name(of: to))), ("number", number(choice.number)),
       ]
-    case .node(let node): pairs = [("node", word(hosts.name(of: node))), ("number", "\(choice.number)")]
-    case .fault(let id): pairs = [("fault", "\(id)"), ("number", "\(choice.number)")]
-    case .operation: pairs = [("operation", "\(choice.number)")]
+    case .node(let node): pairs = [("node", word(hosts.name(of: node))), ("number", number(choice.number))]
+    case .fault(let id): pairs = [("fault", number(id)), ("number", number(choice.number))]
+    case .operation: pairs = [("operation", number(choice.number))]
     }
-    let value =
+    let value: Tree =
       switch choice.value {
-      case .truth(let truth): "\(truth)"
-      case .number(let number): "\(number)"
-      case .length(let length): Units.text(length)
+      case .truth(let truth): plain("\(truth)")
+      case .number(let count): number(count)
+      case .length(let length): duration(length)
       }
     return pairs + [(NamedChoice.Purposes.word(choice.purpose), value)]
   }
@@ -39,20 +39,21 @@ extension CanonicalYAML {
     guard names == cluster.nodes,
       roles.allSatisfy({ role in role.nodes.allSatisfy { own[$0] == own[role.nodes[0]] } }),
       roles.allSatisfy({ ScenarioReader.isName($0.name, limit: 28) && !Grammar.reservedRoles.contains($0.name) }),
-      roles.contains(where: { $0.nodes.count > 1 && own[$0.nodes[0]] != "{}" })
+      roles.contains(where: { $0.nodes.count > 1 && own[$0.nodes[0]] != map([]) })
     else { return nil }
     return roles.map { role in
-      let count = cluster.nodes[role.nodes[0]] == role.name ? [] : [("count", "\(role.nodes.count)")]
-      let settings = own[role.nodes[0]] == "{}" ? [] : [(cluster.program.kind.section, own[role.nodes[0]])]
-      return (word(role.name), map(count + settings))
+      let count: Pairs = cluster.nodes[role.nodes[0]] == role.name ? [] : [("count", number(role.nodes.count))]
+      let settings: Pairs =
+        own[role.nodes[0]] == map([]) ? [] : [(cluster.program.kind.section, own[role.nodes[0]])]
+      return (role.name, map(count + settings))
     }
   }
 
-  static func nodes(_ cluster: Scenario.Cluster) -> String {
+  static func nodes(_ cluster: Scenario.Cluster) -> Tree {
     let program = cluster.program
     let own = cluster.nodes.indices.map { program.varied?.written(ofNode: NodeID(UInt32($0))) ?? [] }
     let numbered = cluster.nodes == program.kind.nodeNames(count: cluster.nodes.count)
-    if numbered, own.allSatisfy(\.isEmpty) { return "\(cluster.nodes.count)" }
+    if numbered, own.allSatisfy(\.isEmpty) { return number(cluster.nodes.count) }
     return list(
       zip(cluster.nodes, own).map { name, own in
         own.isEmpty ? word(name) : map([("name", word(name)), (program.kind.section, map(own))])

@@ -111,43 +111,41 @@ package struct ExpectationParameters {
     read: { field throws(ScenarioError) in
       let name = try field.word(of: IsolationAnomaly.basic.map(\.name))
       return IsolationAnomaly.basic.first { $0.name == name }!
-    }, write: { $0.name }, schema: ["enum": .words(IsolationAnomaly.basic.map(\.name))])
+    }, write: { .plain($0.name) }, schema: ["enum": .words(IsolationAnomaly.basic.map(\.name))])
 
   static let names =
     words.map(\.name) + maps.map(\.name).filter { name in !words.contains { $0.name == name } } + [
       "measure", "sometimes", "without",
     ] + NodeInvariant.Kind.allCases.map(\.rawValue)
 
-  /// Formats an expectation in scenario syntax.
-  package static func text(_ expectation: Scenario.Expectation) -> String {
-    func text(_ name: String, _ terms: ExpectationParameters) -> String {
-      "{\(name): \(CanonicalYAML.map(maps.first { $0.name == name }!.keys.write(terms)))}"
+  /// Returns an expectation in scenario syntax.
+  package static func written(_ expectation: Scenario.Expectation) -> Tree {
+    func map(_ name: String, _ terms: ExpectationParameters) -> Tree {
+      .map(name, .map(maps.first { $0.name == name }!.keys.write(terms)))
     }
     switch expectation {
-    case .linearizable(let budget): return text("linearizable", Self(budget: budget))
+    case .linearizable(let budget): return map("linearizable", Self(budget: budget))
     case .recovers(let within, let operations):
-      return text("recovers", Self(within: within, operations: operations))
-    case .converges(let within): return text("converges", Self(within: within))
-    case .heals(let kinds, let within): return text("heals", Self(within: within, kinds: kinds))
-    case .available(let grace, let members): return text("available", Self(grace: grace, members: members))
-    case .redundancy(let within): return text("redundancy", Self(within: within))
-    case .eventually(let check): return text("eventually", Self(check: check))
-    case .invariant(let invariant): return invariant.text
-    case .isolation(.without(let anomaly)): return "{without: \(anomaly.name)}"
-    case .sometimes(let marks): return "{sometimes: \(CanonicalYAML.list(marks.map(\.name)))}"
+      return map("recovers", Self(within: within, operations: operations))
+    case .converges(let within): return map("converges", Self(within: within))
+    case .heals(let kinds, let within): return map("heals", Self(within: within, kinds: kinds))
+    case .available(let grace, let members): return map("available", Self(grace: grace, members: members))
+    case .redundancy(let within): return map("redundancy", Self(within: within))
+    case .eventually(let check): return map("eventually", Self(check: check))
+    case .invariant(let invariant): return invariant.written
+    case .isolation(.without(let anomaly)): return .map("without", .plain(anomaly.name))
+    case .sometimes(let marks): return .map("sometimes", .list(marks.map { .plain($0.name) }))
     case .measure(let bound):
-      let value =
+      let value: Tree =
         switch bound.bound {
-        case .count(let count): "\(count)"
-        case .duration(let duration): Units.text(duration)
-        case .share(let share): Units.text(share)
+        case .count(let count): .number(count)
+        case .duration(let duration): .duration(duration)
+        case .share(let share): .plain(Units.text(share))
         }
-      let of = operations.write(Self(operations: bound.operations)).map { [("of", $0)] } ?? []
-      return CanonicalYAML.map(
-        [("measure", "\(bound.measure.name).\(bound.statistic.rawValue)")] + of + [
-          (bound.direction.rawValue, value)
-        ])
-    default: return words.first { $0.expectation == expectation }!.name
+      let measure = Tree.plain("\(bound.measure.name).\(bound.statistic.rawValue)")
+      let of: Tree.Pairs = operations.write(Self(operations: bound.operations)).map { [("of", $0)] } ?? []
+      return .map([("measure", measure)] + of + [(bound.direction.rawValue, value)])
+    default: return .plain(words.first { $0.expectation == expectation }!.name)
     }
   }
 }
@@ -162,7 +160,7 @@ extension Format<[String]> {
         names.append(name)
       }
       return names
-    }, write: CanonicalYAML.list, schema: ["type": "array", "minItems": 1, "items": ["type": "string"]])
+    }, write: { .list($0.map(Tree.plain)) }, schema: ["type": "array", "minItems": 1, "items": ["type": "string"]])
 
   fileprivate static let kinds = Format(
     read: { field throws(ScenarioError) in
@@ -173,7 +171,7 @@ extension Format<[String]> {
         kinds.append(kind)
       }
       return kinds
-    }, write: CanonicalYAML.list,
+    }, write: { .list($0.map(Tree.plain)) },
     schema: ["type": "array", "minItems": 1, "items": ["enum": .words(Grammar.actions)]])
 }
 

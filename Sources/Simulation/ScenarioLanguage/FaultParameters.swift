@@ -110,7 +110,7 @@ extension Format<String> {
       guard (1...200).contains(name.unicodeScalars.count) else { throw field.mismatch(expected: expected) }
       return name
     },
-    write: CanonicalYAML.quoted, schema: ["type": "string", "minLength": 1, "maxLength": 200])
+    write: Tree.string, schema: ["type": "string", "minLength": 1, "maxLength": 200])
 }
 
 extension Format<Distribution> {
@@ -125,6 +125,6 @@ extension Format<Range<Nanoseconds>> {
       let (low, high) = try field.durationRange()
       return low..<high
     },
-    write: { CanonicalYAML.list([Units.text($0.lowerBound), Units.text($0.upperBound)]) },
+    write: { Tree.list([.duration($0.lowerBound), .duration($0.upperBound)]) },
     schema: ScenarioSchema.reference("range"))
 }

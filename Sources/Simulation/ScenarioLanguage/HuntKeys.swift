@@ -65,16 +65,15 @@ extension HuntPlan {
 }
 
 extension Scenario {
-  /// The section `hunt` as YAML.
-  package var huntText: String {
+  package var huntSection: Tree {
     let plan = hunt ?? HuntPlan()
-    let branches = CanonicalYAML.list(plan.actions.map { CanonicalYAML.branch($0, FaultContext(hosts: hosts)) })
-    return CanonicalYAML.map(HuntPlan.keys.write(plan) + (plan.actions.isEmpty ? [] : [("actions", branches)]))
+    let branches = Tree.list(plan.actions.map { Tree.branch($0, FaultContext(hosts: hosts)) })
+    return Tree.map(HuntPlan.keys.write(plan) + (plan.actions.isEmpty ? [] : [("actions", branches)]))
   }
 }
 
-extension CanonicalYAML {
-  static func branch(_ branch: PlannedFault.Branch, _ context: FaultContext) -> String {
+extension Tree {
+  static func branch(_ branch: PlannedFault.Branch, _ context: FaultContext) -> Tree {
     let terms = FaultParameters(length: branch.duration > .zero ? branch.length : nil, weight: branch.weight)
     return map(branch.action.fault.written(context) + FaultParameters.branch.write(terms))
   }
@@ -111,7 +110,7 @@ extension HuntKind {
 extension Format<[HuntKind]> {
   fileprivate static let kinds = Format(
     read: { field throws(ScenarioError) in try field.oneOrMore("a list of fault kinds").map(HuntKind.read) },
-    write: { CanonicalYAML.list($0.map(\.name)) },
+    write: { Tree.list($0.map { .plain($0.name) }) },
     schema: ["type": "array", "items": ["enum": .words(HuntKind.known.map(\.name))]])
 }
 
@@ -126,7 +125,7 @@ extension Format<[HuntKind: Int]> {
       return weights
     },
     write: { weights in
-      CanonicalYAML.map(HuntKind.known.compactMap { kind in weights[kind].map { (kind.name, "\($0)") } })
+      Tree.map(HuntKind.known.compactMap { kind in weights[kind].map { (kind.name, .number($0)) } })
     },
     schema: ["type": "object", "additionalProperties": ["type": "integer"]])
 }

@@ -69,15 +69,15 @@ extension NodeInvariant {
   }
 
   /// The invariant in scenario syntax.
-  var text: String {
+  var written: Tree {
     let pairs = kind.keys.write(self)
-    return pairs.isEmpty ? kind.rawValue : "{\(kind.rawValue): \(CanonicalYAML.map(pairs))}"
+    return pairs.isEmpty ? .plain(kind.rawValue) : .map(kind.rawValue, .map(pairs))
   }
 }
 
 extension Format<[String]> {
   fileprivate static let valueNames = Format(
     read: { field throws(ScenarioError) in try field.oneOrMore("value names").map(Format<String>.text.read) },
-    write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
+    write: { Tree.list($0.map(Tree.string)) },
     schema: ["type": ["string", "array"], "items": ["type": "string"]])
 }

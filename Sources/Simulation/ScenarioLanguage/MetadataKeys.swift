@@ -37,17 +37,17 @@ enum MetadataKeys {
         throw field.mismatch(expected: "a map of directories and packages, such as {/opt/consul: [consul]}")
       }
       for entry in entries { _ = try packages.read(entry.field) }
-    }, write: { _ in "" }, schema: ["type": "object", "additionalProperties": packages.schema])
+    }, write: { _ in .plain("") }, schema: ["type": "object", "additionalProperties": packages.schema])
 
   private static let seeds = Format(
-    read: ScenarioReader.seedRange, write: { _ in "" },
+    read: ScenarioReader.seedRange, write: { _ in .plain("") },
     schema: ["type": "string", "pattern": #"^[0-9]+\.\.[0-9]+$"#])
 
   private static let verdict = Format<Void>(
     read: { field throws(ScenarioError) in
       guard field.entries == nil else { return try violation.read(field) }
       _ = try field.word(of: verdicts)
-    }, write: { _ in "" }, schema: ["anyOf": [["enum": .words(verdicts)], violation.schema]])
+    }, write: { _ in .plain("") }, schema: ["anyOf": [["enum": .words(verdicts)], violation.schema]])
 }
 
 extension Key {

@@ -115,8 +115,8 @@ extension ProgramSettings {
     return Scenario.ProgramChoice(settings)
   }
 
-  /// Returns the name of the program's section in a scenario, and these settings as YAML key-value pairs.
-  func written(_ nodes: [String]) -> (key: String, settings: CanonicalYAML.Pairs) {
+  /// Returns the name of the program's section in a scenario, and these settings as key-value pairs.
+  func written(_ nodes: [String]) -> (key: String, settings: Tree.Pairs) {
     (Self.section, Self.keys(nodes).write(self))
   }
 
@@ -129,8 +129,8 @@ extension ProgramSettings {
     return Scenario.ProgramChoice(try keys.read(field, over: self))
   }
 
-  /// The scenario's `measures` section as YAML key-value pairs. Empty if every measure uses its default definition.
-  var writtenMeasures: CanonicalYAML.Pairs { Self.measureKeys?.write(self) ?? [] }
+  /// The scenario's `measures` section as key-value pairs. Empty if every measure uses its default definition.
+  var writtenMeasures: Tree.Pairs { Self.measureKeys?.write(self) ?? [] }
 
   /// Whether the settings replace the program name, as in `program: {command: [./node]}`.
   package static var replacesName: Bool { section == "program" }

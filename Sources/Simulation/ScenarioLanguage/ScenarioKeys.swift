@@ -147,13 +147,13 @@ extension Format<String> {
       guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: expected) }
       return name
     },
-    write: CanonicalYAML.word, schema: ["type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,63}$"])
+    write: Tree.word, schema: ["type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,63}$"])
 }
 
 extension Format<Instant> {
   /// A point in virtual time, written as the duration since the start of the run.
   static let moment = Format(
-    read: { field throws(ScenarioError) in .zero + (try field.duration()) }, write: CanonicalYAML.moment,
+    read: { field throws(ScenarioError) in .zero + (try field.duration()) }, write: { .duration($0 - .zero) },
     schema: ScenarioSchema.reference("duration"))
 }
 

@@ -59,8 +59,10 @@ extension ScenarioReader {
   }
 }
 
-extension CanonicalYAML {
-  static func domains(_ domains: [HostGroup], _ hosts: Hosts) -> String {
-    map(domains.map { (word($0.name), list($0.hosts.map { word(hosts.name(of: $0)) })) })
+extension Tree {
+  static func domains(_ domains: [HostGroup], _ hosts: Hosts) -> Tree {
+    map(
+      domains.map { ($0.name, list($0.hosts.map { word(hosts.name(of: $0)) })) }, quoting: CanonicalYAML.isAmbiguous
+    )
   }
 }

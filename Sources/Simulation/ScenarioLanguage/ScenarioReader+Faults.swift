@@ -29,7 +29,7 @@ extension ScenarioReader {
     if let timing = entries.first(where: { ["at", "then", "every", "between", "one_of", "id"].contains($0.key) }) {
       throw ScenarioError(at: timing.location, "a test starts one fault at once; remove '\(timing.key)'")
     }
-    try tree.set("at", to: "0s")
+    try tree.set("at", at: location, to: .duration(.zero))
     let limited = faultContext(of: scenario)
     let span = FaultSpan(duration: Units.maxDuration, healAt: .zero + Units.maxDuration)
     let context = FaultContext(hosts: limited.hosts, links: limited.links, resources: limited.resources, span: span)

@@ -20,7 +20,7 @@ extension ScenarioReader {
     return SweepPlan(
       seeds: seeds,
       variations: variations.map { variation in
-        SweepPlan.Variation(key: variation.key, alternatives: variation.alternatives.map { CanonicalYAML.flow($0) })
+        SweepPlan.Variation(key: variation.key, alternatives: variation.alternatives.map { $0.canonical() })
       })
   }
 

@@ -42,13 +42,24 @@ package enum ScenarioReader {
     }
   }
 
+  /// Validates a document that Faultline has built, such as that of `ScenarioWriter.tree`.
+  package static func read(written: Tree, guest: (any ProgramSettings.Type)? = nil) throws(ScenarioError)
+    -> Scenario
+  {
+    try TrustBoundary.enclose { () throws(ScenarioError) in
+      var tree = written
+      try tree.admit(isNamedByUser: true)
+      try tree.applyGrants([])
+      var known = FaultCache()
+      return try scenario(tree, &known, { _ in }, guest)
+    }
+  }
+
   /// Returns `scenario` with the seed, times, workload, faults and expectations of another one. `text` is untrusted,
   /// so it has no say in which programs run and what they may access.
   package static func read(scheduleIn text: String, for scenario: Scenario) throws(ScenarioError) -> Scenario {
     try TrustBoundary.enclose { () throws(ScenarioError) in
-      guard var tree = try YAMLTree.read(text: ScenarioWriter.yaml(scenario), file: "<scenario>") else {
-        preconditionFailure("a written scenario is not empty")
-      }
+      var tree = ScenarioWriter.tree(scenario)
       try tree.admit(isNamedByUser: true)
       let other = try YAMLTree.read(text: text, file: "<schedule>")
       for key in ["seed", "duration", "heal_at", "workload", "faults", "expect"] {

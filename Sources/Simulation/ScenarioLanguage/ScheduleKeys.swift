@@ -27,12 +27,12 @@ extension Format<Scenario.Schedule> {
       },
       write: { schedule in
         switch schedule {
-        case .mixed: "mixed"
-        case .plan(.earliest): "earliest"
+        case .mixed: .plain("mixed")
+        case .plan(.earliest): .plain("earliest")
         case .plan(.priorities(let depth, let window, let holder)):
-          "{pct: \(CanonicalYAML.map(pct.write(PrioritySchedule(depth: depth, window: window, holder: holder))))}"
+          .map("pct", Tree.map(pct.write(PrioritySchedule(depth: depth, window: window, holder: holder))))
         case .plan(.delays(let bound, let time)):
-          "{delays: \(CanonicalYAML.map(delays.write(DelaySchedule(bound: bound, time: time))))}"
+          .map("delays", Tree.map(delays.write(DelaySchedule(bound: bound, time: time))))
         }
       },
       schema: [
@@ -98,6 +98,6 @@ extension Format<Nanoseconds> {
         }
         return length
       },
-      write: Units.text, schema: ScenarioSchema.reference("duration"))
+      write: Tree.duration, schema: ScenarioSchema.reference("duration"))
   }
 }

@@ -5,7 +5,7 @@ import FaultlineSystem
 /// Parsing and serialization of the scenario's `variables` section.
 extension Secrets {
   private static let path = Format<String>(
-    read: { field throws(ScenarioError) in try field.hostPath() }, write: CanonicalYAML.quoted,
+    read: { field throws(ScenarioError) in try field.hostPath() }, write: Tree.string,
     schema: ["type": "string"])
 
   static let keys = Section("Where references such as `${env:TOKEN}` get their values.", Sources()) {
@@ -22,12 +22,12 @@ extension Secrets {
       "checksum", ["type": "string"], "A hash of the variable values, which prevents the reuse of stale results.")
   }
 
-  /// The `variables` section as YAML; nil if the scenario has no secrets.
-  var written: String? {
+  /// The `variables` section; nil if the scenario has no secrets.
+  var written: Tree? {
     guard sources != Sources() else { return nil }
     var digest = Digest()
     for (reference, value) in values.sorted(by: <) { digest.fold(bytes: Array("\(reference)=\(value)".utf8)) }
-    let checksum = CanonicalYAML.quoted(String(digest.hexadecimal.prefix(8)))
-    return CanonicalYAML.map(Self.keys.write(sources) + [(key: "checksum", value: checksum)])
+    let checksum = Tree.string(String(digest.hexadecimal.prefix(8)))
+    return Tree.map(Self.keys.write(sources) + [(key: "checksum", value: checksum)])
   }
 }

@@ -20,7 +20,7 @@ extension SettlePlan {
       read: { field throws(ScenarioError) in
         try field.oneOrMore("check names").map { name throws(ScenarioError) in try name.word(DefaultCheck.self)
         }
-      }, write: { CanonicalYAML.list($0.map(\.rawValue)) },
+      }, write: { Tree.list($0.map { .plain($0.rawValue) }) },
       schema: ["anyOf": [name, ["type": "array", "items": name]]])
   }
 }
@@ -46,8 +46,8 @@ extension EventualCheck {
       },
       write: { command in
         switch command {
-        case .shell(let text): CanonicalYAML.quoted(text)
-        case .words(let words): CanonicalYAML.list(words.map(CanonicalYAML.quoted))
+        case .shell(let text): Tree.string(text)
+        case .words(let words): Tree.list(words.map(Tree.string))
         }
       }, schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1]]])
   }

@@ -74,7 +74,7 @@ extension Sampler {
   private static let kinds = ["ratio", "rate", "parent_based", "by_name"]
   /// The format of a nested sampler, whose contents the schema does not validate.
   private static let inner = Format(
-    read: Sampler.init, write: \.text, schema: ["anyOf": [["enum": .words(words)], ["type": "object"]]])
+    read: Sampler.init, write: \.written, schema: ["anyOf": [["enum": .words(words)], ["type": "object"]]])
 
   private static let branches = Section("Selects a sampler based on the parent span.", Branches()) {
     Key("root", \.root, inner, "The sampler for spans without a parent.")
@@ -132,21 +132,22 @@ extension Sampler {
     }
   }
 
-  fileprivate var text: String {
+  fileprivate var written: Tree {
     switch self {
-    case .alwaysOn: "always_on"
-    case .alwaysOff: "always_off"
-    case .ratio(let ratio): "{ratio: \(Units.text(ratio))}"
-    case .rate(let rate): "{rate: \(Format.rate.write(rate))}"
-    case .parentBased(let branches): "{parent_based: \(CanonicalYAML.map(Self.branches.write(branches)))}"
+    case .alwaysOn: return .plain("always_on")
+    case .alwaysOff: return .plain("always_off")
+    case .ratio(let ratio): return .map("ratio", Format.percentage.write(ratio))
+    case .rate(let rate): return .map("rate", Format.rate.write(rate))
+    case .parentBased(let branches): return .map("parent_based", .map(Self.branches.write(branches)))
     case .byName(let rules, let others):
-      "{by_name: \(CanonicalYAML.map(rules.map { (CanonicalYAML.quoted($0.name), $0.sampler.text) } + [("others", others.text)]))}"
+      let named: Tree.Pairs = rules.map { ($0.name, $0.sampler.written) }
+      return .map("by_name", .map(named + [("others", others.written)], quoting: { $0 != "others" }))
     }
   }
 }
 
 extension Format<Sampler> {
-  package static let sampler = Format(read: Sampler.init, write: \.text, schema: Sampler.schema)
+  package static let sampler = Format(read: Sampler.init, write: \.written, schema: Sampler.schema)
 }
 
 extension Format<[Propagator]> {
@@ -160,7 +161,7 @@ extension Format<[Propagator]> {
       }
       return all
     },
-    write: { $0.isEmpty ? "none" : CanonicalYAML.list($0.map(\.rawValue)) },
+    write: { $0.isEmpty ? .plain("none") : .list($0.map { .plain($0.rawValue) }) },
     schema: ["anyOf": [["enum": .words(words)], ["type": "array", "items": ["enum": .words(words)]]]])
 }
 
@@ -176,10 +177,10 @@ extension Format<TelemetrySettings.Propagation> {
     },
     write: { propagation in
       let hosts = propagation.hosts.sorted { $0.key < $1.key }.map {
-        (CanonicalYAML.word($0.key), list.write($0.value))
+        ($0.key, list.write($0.value))
       }
       let others = list.write(propagation.others)
-      return hosts.isEmpty ? others : CanonicalYAML.map(hosts + [("others", others)])
+      return hosts.isEmpty ? others : Tree.map(hosts + [("others", others)], quoting: CanonicalYAML.isAmbiguous)
     },
     schema: ["anyOf": [list.schema, ["type": "object", "additionalProperties": list.schema]]])
 }
@@ -191,7 +192,7 @@ extension Format<TraceState> {
       guard let state = TraceState(try field.text(expected)) else { throw field.mismatch(expected: expected) }
       return state
     },
-    write: { CanonicalYAML.quoted($0.header) }, schema: ["type": "string"])
+    write: { Tree.string($0.header) }, schema: ["type": "string"])
 }
 
 extension Format<Baggage> {
@@ -205,6 +206,6 @@ extension Format<Baggage> {
       }
       return baggage
     },
-    write: { CanonicalYAML.map($0.members.map { (CanonicalYAML.quoted($0.key), CanonicalYAML.quoted($0.value)) }) },
+    write: { Tree.map($0.members.map { ($0.key, .string($0.value)) }, quoting: { _ in true }) },
     schema: Format<[String: String]>.texts.schema)
 }

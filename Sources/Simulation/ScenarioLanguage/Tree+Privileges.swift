@@ -8,9 +8,9 @@ extension Privileges {
     keys.map { ($0, Format<[String]>.list("paths").schema) })
   fileprivate static let keys = ["read", "tests"]
 
-  var written: String {
-    func list(_ paths: [String]) -> String { CanonicalYAML.list(paths.map(CanonicalYAML.quoted)) }
-    return CanonicalYAML.map([("read", list(paths))] + (testPaths.isEmpty ? [] : [("tests", list(testPaths))]))
+  var written: Tree {
+    func list(_ paths: [String]) -> Tree { Tree.list(paths.map(Tree.string)) }
+    return Tree.map([("read", list(paths))] + (testPaths.isEmpty ? [] : [("tests", list(testPaths))]))
   }
 }
 

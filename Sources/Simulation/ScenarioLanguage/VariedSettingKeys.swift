@@ -20,18 +20,17 @@ extension Format<[VariedSetting]> {
       }
     },
     write: { settings in
-      CanonicalYAML.map(
-        settings.map { setting in
-          let isList = if case .list = setting.values { true } else { false }
-          let values = isList ? CanonicalYAML.list(setting.extremes) : setting.extremes.joined(separator: "..")
-          return (CanonicalYAML.quoted(setting.key), values)
-        })
+      let pairs: Tree.Pairs = settings.map { setting in
+        if case .list(let alternatives) = setting.values { return (setting.key, .list(alternatives)) }
+        return (setting.key, .plain("\(setting.extremes[0])..\(setting.extremes[1])"))
+      }
+      return .map(pairs, quoting: { _ in true })
     }, schema: ["type": "object", "additionalProperties": ["type": ["string", "array"]]])
 
   private static func values(_ field: Field) throws(ScenarioError) -> VariedSetting.Values {
     let expected = "a list of values, or an ascending range such as 1..64 or 100ms..1s"
     if case .list = field.value.content {
-      return .list(try field.oneOrMore(expected).map { CanonicalYAML.flow($0.value) })
+      return .list(try field.oneOrMore(expected).map { $0.value.canonical() })
     }
     let ends = try field.text(expected).split(separator: "..").map(String.init)
     guard ends.count == 2 else { throw field.mismatch(expected: expected) }
@@ -47,8 +46,10 @@ extension Scenario {
   /// Returns the scenario with other values for some keys.
   ///
   /// - Throws: the reader's error if a key is unknown or a value is invalid.
-  package func setting(_ settings: [(key: String, value: String)]) throws(ScenarioError) -> Scenario {
-    try ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: settings)
+  package func setting(_ settings: Tree.Pairs) throws(ScenarioError) -> Scenario {
+    var tree = ScenarioWriter.tree(self)
+    for (key, value) in settings { try tree.set(key, at: Tree.nowhere, to: value) }
+    return try ScenarioReader.read(written: tree)
   }
 
   /// Why a hunt cannot vary one of the settings in `hunt.vary`; nil if it can vary all of them.

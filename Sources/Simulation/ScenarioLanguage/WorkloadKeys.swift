@@ -36,11 +36,11 @@ extension Scenario.WorkloadPlan {
       "the clients of '\(program.name)' have no operation '\(missing.name)'; expected \(alternatives(names))")
   }
 
-  /// Returns the section as YAML.
-  func written(for client: ClientDescription) -> CanonicalYAML.Pairs {
+  /// Returns the keys of the section.
+  func written(for client: ClientDescription) -> Tree.Pairs {
     let workload = operations.base
     let type =
-      workload.name == client.defaultWorkload ? [] : [(key: "type", value: CanonicalYAML.word(workload.name))]
+      workload.name == client.defaultWorkload ? [] : [(key: "type", value: Tree.word(workload.name))]
     let keys = Self.keys(workload, Units.maxDuration, ownKeys: workload.erasedKeys)
     return type + keys.write(self).filter { Self.has($0.key, workload, client) }
   }
@@ -226,7 +226,7 @@ extension Format<[UInt64]> {
       }
       return numbers
     },
-    write: { CanonicalYAML.list($0.map { "\($0)" }) },
+    write: { Tree.list($0.map { .number($0) }) },
     schema: ["type": "array", "items": ["type": "integer", "minimum": 0]])
 
   /// The format of read mode weights, which are stored in thousandths of a percent.
@@ -244,7 +244,7 @@ extension Format<[UInt64]> {
         }
         return weights
       },
-      write: { weights in weights.firstIndex(of: 100_000).map { names[$0] } ?? shares.write(weights) },
+      write: { weights in weights.firstIndex(of: 100_000).map { .plain(names[$0]) } ?? shares.write(weights) },
       schema: ["anyOf": [["enum": .words(names)], shares.schema]])
   }
 }

@@ -71,11 +71,14 @@ package protocol OverridableSettings: ProgramSettings {
   static var variantKeys: Section<Self> { get }
   mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError)
   mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError)
-  /// Returns a node's overrides as YAML; empty if it has none.
-  func written(ofNode node: NodeID) -> CanonicalYAML.Pairs
-  func written(ofVariant index: Int) -> CanonicalYAML.Pairs
+  /// Returns a node's overrides; empty if it has none.
+  func written(ofNode node: NodeID) -> Tree.Pairs
+  func written(ofVariant index: Int) -> Tree.Pairs
   var variantNames: [String] { get }
 }
+
+/// A setting of real programs that a hunt turns on.
+package enum HuntOption: Sendable { case reusedSetup, nameServer, randomThreads }
 
 /// Settings of a program whose nodes are operating system processes with real files. A simulation of such a program
 /// cannot be copied.
@@ -97,6 +100,8 @@ package protocol ProcessSettings: OverridableSettings {
   var realTimeReason: String? { get }
   /// Returns the settings with paths relative to `directory`, so that a scenario file stored there is portable.
   func portable(in directory: String) -> Self
+  /// Returns the settings with an option turned on; nil if a hunt leaves that option of the program alone.
+  func enabling(_ option: HuntOption) -> Self?
   /// Rejects a fault trigger that the configured programs do not support.
   func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError)
 }

@@ -14,10 +14,9 @@ package struct SweepPlan: Hashable, Sendable {
   /// A scenario key, given as a dotted path, with the values that the sweep tries for it.
   package struct Variation: Hashable, Sendable {
     package var key: String
-    /// The values to try, each as one line of canonical YAML.
-    package var alternatives: [String]
+    package var alternatives: [Tree]
 
-    package init(key: String, alternatives: [String]) {
+    package init(key: String, alternatives: [Tree]) {
       self.key = key
       self.alternatives = alternatives
     }
@@ -43,7 +42,9 @@ package struct SweepPlan: Hashable, Sendable {
   /// fastest. If nothing is varied, there is a single point with no settings.
   package var points: [[Setting]] {
     variations.reduce([[]]) { points, variation in
-      points.flatMap { point in variation.alternatives.map { point + [Setting(key: variation.key, value: $0)] } }
+      points.flatMap { point in
+        variation.alternatives.map { point + [Setting(key: variation.key, value: $0.description)] }
+      }
     }
   }
 }

@@ -5,8 +5,7 @@ import FaultlinePrimitives
 /// A setting of the scenario for which each run of a hunt draws a value.
 package struct VariedSetting: Hashable, Sendable {
   package enum Values: Hashable, Sendable {
-    /// Alternatives in YAML syntax.
-    case list([String])
+    case list([Tree])
     case integers(ClosedRange<Int>)
     case durations(ClosedRange<Nanoseconds>)
   }
@@ -20,23 +19,23 @@ package struct VariedSetting: Hashable, Sendable {
     self.values = values
   }
 
-  /// The alternatives of a list, or the ends of a range, in YAML syntax.
-  package var extremes: [String] {
+  /// The alternatives of a list, or the ends of a range.
+  package var extremes: [Tree] {
     switch values {
-    case .list(let texts): texts
-    case .integers(let range): [range.lowerBound, range.upperBound].map { "\($0)" }
-    case .durations(let range): [range.lowerBound, range.upperBound].map(Units.text)
+    case .list(let alternatives): alternatives
+    case .integers(let range): [range.lowerBound, range.upperBound].map { .number($0) }
+    case .durations(let range): [range.lowerBound, range.upperBound].map(Tree.duration)
     }
   }
 
-  /// Returns a value in YAML syntax. Ranges are sampled log-uniformly, with extra weight on their ends.
-  package func draw(_ draws: Draws) -> String {
+  /// Returns a value. Ranges are sampled log-uniformly, with extra weight on their ends.
+  package func draw(_ draws: Draws) -> Tree {
     switch values {
     case .integers(let range) where !draws.happens(.extremeSetting):
       // The shift allows a lower bound of zero.
-      "\(draws.logarithmic(range.lowerBound + 1...range.upperBound + 1) - 1)"
+      .number(draws.logarithmic(range.lowerBound + 1...range.upperBound + 1) - 1)
     case .durations(let range) where !draws.happens(.extremeSetting):
-      Units.text(max(range.lowerBound, draws.time(range.lowerBound, range.upperBound)))
+      .duration(max(range.lowerBound, draws.time(range.lowerBound, range.upperBound)))
     default: draws.one(of: extremes)
     }
   }

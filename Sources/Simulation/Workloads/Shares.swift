@@ -60,7 +60,7 @@ extension Format<KeyDistribution> {
         switch keys {
         case .uniform(let number): count.write(number)
         case .zipf(let number, let power):
-          "{zipf: {count: \(number), exponent: \(exponent.write(power))}}"
+          .map("zipf", .map([("count", .number(number)), ("exponent", exponent.write(power))]))
         }
       },
       schema: [
@@ -102,7 +102,7 @@ extension Format<[UInt64]> {
         }
         return shares
       },
-      write: { shares in CanonicalYAML.map(zip(names, shares).filter { $0.1 > 0 }.map { ($0, share.write($1)) }) },
+      write: { shares in Tree.map(zip(names, shares).filter { $0.1 > 0 }.map { ($0, share.write($1)) }) },
       schema: ScenarioSchema.map("Percentages that must add up to 100%.", names.map { ($0, share.schema) }))
   }
 }

@@ -49,7 +49,7 @@ final class HealingTask: HostTask {
     if probesEnd != .never, pollProbes(on: host) || probesEnd <= host.clock { cycle(on: host) }
     repeat {
       while let output = healer.outputs.popFirst() { take(output, on: host) }
-      try pollStep(on: host)
+      pollStep(on: host)
     } while !healer.outputs.isEmpty
     if isDue { beginProbes(on: host) }
     return true
@@ -135,7 +135,7 @@ final class HealingTask: HostTask {
     log("began \(title)", on: host)
   }
 
-  private func pollStep(on host: MachineHost) throws {
+  private func pollStep(on host: MachineHost) {
     guard let outcome = step?.sequence.poll(on: host), let ended = step.take() else { return }
     switch outcome {
     case .done: log("completed \(ended.title)", on: host)

@@ -15,7 +15,7 @@ struct MetricSelector: Hashable, Sendable {
       guard selector.example?.name == name else { throw field.mismatch(expected: expected) }
       return selector
     },
-    write: { CanonicalYAML.quoted($0.text) }, schema: ["type": "string"])
+    write: { Tree.string($0.text) }, schema: ["type": "string"])
 
   var text: String { name + labels }
   var sum: Self { Self(name: name + "_sum", labels: labels) }

@@ -37,7 +37,7 @@ extension Placeholders {
         let path = "/" + url[authority.endIndex...].dropFirst()
         return HTTPRequest(method: parts[0], host: host, port: port, path: path, body: parts.dropFirst(2).joined())
       },
-      write: { CanonicalYAML.quoted($0.line) }, schema: ["type": "string"])
+      write: { Tree.string($0.line) }, schema: ["type": "string"])
   }
 }
 

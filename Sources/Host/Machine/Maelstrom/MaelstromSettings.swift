@@ -96,10 +96,10 @@ extension MaelstromSettings: ProcessSettings {
     variantNames.append(name)
   }
 
-  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs {
+  package func written(ofNode node: NodeID) -> Tree.Pairs {
     overrides[node.index].map(Self.programKeys.write) ?? []
   }
-  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs { Self.programKeys.write(variants[index]) }
+  package func written(ofVariant index: Int) -> Tree.Pairs { Self.programKeys.write(variants[index]) }
 
   package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
     guard section == nil else { return }
@@ -132,6 +132,8 @@ extension MaelstromSettings: ProcessSettings {
     }
     return settings
   }
+
+  package func enabling(_ option: HuntOption) -> MaelstromSettings? { nil }
 
   package func portable(in directory: String) -> MaelstromSettings {
     func portable(_ program: Program) -> Program {

@@ -71,15 +71,15 @@ extension Format<String> {
       if let path = imagePath(of: source) { try TrustBoundary.current.authorize(path, namedBy: field) }
       return source
     },
-    write: CanonicalYAML.quoted, schema: ["type": "string"])
+    write: Tree.string, schema: ["type": "string"])
 }
 
 extension Format<[Volume]> {
   fileprivate static let volumes = Format(
     read: { field throws(ScenarioError) in try field.list("a list of volumes").map(Volume.init(reading:)) },
     write: { volumes in
-      CanonicalYAML.list(
-        volumes.map { $0.content == nil ? CanonicalYAML.quoted($0.text) : Volume.fileKeys.format.write($0) })
+      Tree.list(
+        volumes.map { $0.content == nil ? Tree.string($0.text) : Volume.fileKeys.format.write($0) })
     },
     schema: ["type": "array", "items": ["anyOf": [["type": "string"], Volume.fileKeys.schema]]])
 }

@@ -218,9 +218,9 @@ extension OperatorStep {
         return steps
       },
       write: { steps in
-        CanonicalYAML.list(
+        Tree.list(
           steps.map { step in
-            CanonicalYAML.map(
+            Tree.map(
               formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
           })
       },

@@ -155,8 +155,7 @@ struct Placeholders: Sendable {
         return commands
       },
       write: {
-        CanonicalYAML.map(
-          $0.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), command.write($0.value)) })
+        .map(sorting: $0.mapValues(command.write))
       },
       schema: ["type": "object", "additionalProperties": command.schema])
   }
@@ -172,9 +171,9 @@ struct Placeholders: Sendable {
       },
       write: {
         if case .text(let text) = $0 {
-          CanonicalYAML.quoted(text)
+          Tree.string(text)
         } else {
-          CanonicalYAML.list($0.arguments.map(CanonicalYAML.quoted))
+          Tree.list($0.arguments.map(Tree.string))
         }
       },
       schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])

@@ -13,7 +13,7 @@ extension Format<String> {
       try TrustBoundary.current.authorize(path, namedBy: field)
       return path
     },
-    write: CanonicalYAML.quoted, schema: ["type": "string"])
+    write: Tree.string, schema: ["type": "string"])
 
   static func node(_ nodes: [String]) -> Format {
     text.checked { _, field throws(ScenarioError) in _ = try field.word(of: nodes) }
@@ -36,7 +36,7 @@ extension Format<UInt32> {
       }
       return parts.reduce(0) { $0 << 8 | UInt32($1 ?? 0) }
     },
-    write: { CanonicalYAML.quoted(SocketAddress.text($0)) }, schema: ["type": "string"])
+    write: { Tree.string(SocketAddress.text($0)) }, schema: ["type": "string"])
 }
 
 extension Format<[String: ServerSettings.Program.Condition]> {
@@ -50,7 +50,9 @@ extension Format<[String: ServerSettings.Program.Condition]> {
         return conditions
       },
       write: {
-        CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), $0.value.rawValue) })
+        Tree.map(
+          $0.sorted { $0.key < $1.key }.map { ($0.key, .plain($0.value.rawValue)) },
+          quoting: CanonicalYAML.isAmbiguous)
       },
       schema: ["type": "object", "additionalProperties": condition.schema])
   }
@@ -84,6 +86,6 @@ extension Format<[ServerSettings.PublishedPort]> {
         return ServerSettings.PublishedPort(published: ports[0], target: ports[1])
       }
     },
-    write: { CanonicalYAML.list($0.map { CanonicalYAML.quoted("\($0.published):\($0.target)") }) },
+    write: { Tree.list($0.map { Tree.string("\($0.published):\($0.target)") }) },
     schema: ["type": "array", "items": ["type": "string"]])
 }

@@ -147,14 +147,14 @@ extension ServerSettings: ProcessSettings {
     variantNames.append(name)
   }
 
-  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs {
+  package func written(ofNode node: NodeID) -> Tree.Pairs {
     let keys = Program.keys(nodes).keys.map {
       (name: $0.name, overrides: $0.value(program(of: node.index)), fallback: $0.value(program))
     }
     return keys.compactMap { key in key.overrides.flatMap { $0 == key.fallback ? nil : (key.name, $0) } }
   }
 
-  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs {
+  package func written(ofVariant index: Int) -> Tree.Pairs {
     Program.variantKeys(nodes).keys.filter { variants[index].keys.contains($0.name) }.compactMap { key in
       key.value(variants[index].programs[0]).map { (key.name, $0) }
     }
@@ -177,6 +177,33 @@ extension ServerSettings: ProcessSettings {
       Variant(keys: $0.keys, programs: $0.programs.map { $0.portable(in: base) })
     }
     return settings
+  }
+
+  package func enabling(_ option: HuntOption) -> ServerSettings? {
+    var settings = self
+    switch option {
+    case .reusedSetup: settings.enable(\.reusesSetup, key: "reuse_setup")
+    case .randomThreads: settings.enable(\.shufflesThreads, key: "threads")
+    case .nameServer: settings.usesNameServer = true
+    }
+    return settings
+  }
+
+  /// Sets a flag of the cluster, and of the nodes and variants that inherit it.
+  private mutating func enable(_ flag: WritableKeyPath<Program, Bool>, key: String) {
+    // Otherwise, a node without the flag has turned it off itself.
+    guard !program[keyPath: flag] else { return }
+    func enabled(_ original: Program) -> Program {
+      var program = original
+      program[keyPath: flag] = true
+      return program
+    }
+    let shared = enabled(program)
+    program = shared
+    overrides = overrides.mapValues(enabled).filter { $0.value != shared }
+    variants = variants.map {
+      $0.keys.contains(key) ? $0 : Variant(keys: $0.keys, programs: $0.programs.map(enabled))
+    }
   }
 
   package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {

@@ -19,7 +19,7 @@ struct StopSignal: Hashable, Sendable {
       guard let signal = StopSignal(try field.text(expected)) else { throw field.mismatch(expected: expected) }
       return signal
     },
-    write: { $0.name }, schema: ["type": ["string", "integer"]])
+    write: { .plain($0.name) }, schema: ["type": ["string", "integer"]])
 
   let number: Int32
 

@@ -26,7 +26,7 @@ struct ToxiproxySettings: Hashable, Sendable {
     read: { field throws(ScenarioError) in
       try field.list("a list of proxies").map { element throws(ScenarioError) in try proxy.read(element) }
     },
-    write: { CanonicalYAML.list($0.map(proxy.format.write)) }, schema: ["type": "array", "items": proxy.schema])
+    write: { Tree.list($0.map(proxy.format.write)) }, schema: ["type": "array", "items": proxy.schema])
 }
 
 /// The loopback ports that other hosts must not reach through a proxy, or through a chain of proxies.

@@ -55,10 +55,7 @@ struct ValueSource: Hashable, Sendable {
         }
         return sources
       },
-      write: { sources in
-        CanonicalYAML.map(
-          sources.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), keys.format.write($0.value)) })
-      },
+      write: { .map(sorting: $0.mapValues(keys.format.write)) },
       schema: ["type": "object", "additionalProperties": ["anyOf": [["type": "string"], keys.schema]]])
   }
 

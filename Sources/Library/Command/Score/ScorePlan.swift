@@ -50,14 +50,15 @@ struct ScorePlan {
     let references = try inputs.map { try Self.references(of: $0.file) }
     let common = Policy.included.filter { policy in references.allSatisfy { $0.included.contains(policy) } }
     let names = ([Policy.none.name] + (named ?? common.map(\.name))).distinct
-    let scored = names.map { ($0, CanonicalYAML.word($0)) } + programs.map { ($0.name, $0.yaml) }
+    let scored = names.map { ($0, Tree.word($0).description) } + programs.map { ($0.name, $0.yaml) }
     policies = scored.map(\.0)
     for (input, references) in zip(inputs, references) {
       let given = settings + references.costs
       for (name, value) in scored {
         try Self.check(name, in: input.file.path, given + ["\(references.policyKey)=\(value)"])
       }
-      let values = scored.map(\.1) + (references.fixed + [references.oracle].compactMap(\.self)).map(\.yaml)
+      let values =
+        scored.map(\.1) + (references.fixed + [references.oracle].compactMap(\.self)).map(\.written.description)
       let vary = "sweep={vary: {\(references.policyKey): \(CanonicalYAML.list(values.distinct))}}"
       grid.append(
         try SweepGrid.read([input.file.path], settings: given + ["expect=[safety]", vary], seeds: input.seeds))

@@ -139,7 +139,7 @@ extension ClusterAccess {
 }
 
 extension Section {
-  func document(_ settings: Settings) -> String { write(settings).map { "\($0.0): \($0.1)\n" }.joined() }
+  func document(_ settings: Settings) -> String { CanonicalYAML.document(Tree.map(write(settings)).block) }
 }
 
 extension Format<Address> {
@@ -148,7 +148,7 @@ extension Format<Address> {
       let expected = "an address such as 127.0.0.1:7101"
       guard let address = Address(try field.text(expected)) else { throw field.mismatch(expected: expected) }
       return address
-    }, write: { CanonicalYAML.quoted("\($0)") }, schema: ["type": "string"])
+    }, write: { Tree.string("\($0)") }, schema: ["type": "string"])
 }
 
 extension Format<String> {
@@ -158,7 +158,7 @@ extension Format<String> {
     read: { field throws(ScenarioError) in
       let path = try field.text("a path")
       return path.hasPrefix("/") ? path : field.keyLocation.directory + path
-    }, write: CanonicalYAML.quoted, schema: ["type": "string"])
+    }, write: Tree.string, schema: ["type": "string"])
 
   static let name = Format.text.checked { name, field throws(ScenarioError) in
     guard ScenarioReader.isName(name, limit: 64) else {
@@ -180,8 +180,9 @@ extension Format<[ClusterAccess.Member]> {
         return ClusterAccess.Member(name: name, addresses: try Addresses.keys.read(member))
       }
     },
-    write: {
-      $0.map { "\n  \(CanonicalYAML.word($0.name)): \(Addresses.keys.format.write($0.addresses))" }.joined()
+    write: { members in
+      let pairs: Tree.Pairs = members.map { ($0.name, Addresses.keys.format.write($0.addresses)) }
+      return Tree.map(pairs, quoting: CanonicalYAML.isAmbiguous).block
     },
     schema: ["type": "object"])
 }

@@ -34,7 +34,7 @@ package struct LocalCluster: Sendable {
     // Real hosts can stall for longer than the 150 ms election timeout that scenarios use by default.
     let healing = heals ? ", healing: on" : ""
     let raft =
-      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(CanonicalYAML.list(nodes.prefix(voters ?? .max).map(CanonicalYAML.word)))\(healing)}\n"
+      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(Tree.list(nodes.prefix(voters ?? .max).map(Tree.word)))\(healing)}\n"
     for name in nodes {
       try DataDirectory<RaftRecord>.create("\(directory)/\(name)")
       try write(
@@ -68,7 +68,7 @@ package struct LocalCluster: Sendable {
   }
 
   func write(_ text: String, to name: String) throws(StorageError) {
-    try Directory(creating: directory).replace(name, with: Array(text.replacing(" \n", with: "\n").utf8))
+    try Directory(creating: directory).replace(name, with: Array(text.utf8))
   }
 
   /// Creates a CA and issues a certificate for each node and for the client, valid for one year.

@@ -152,7 +152,7 @@ extension Format<[String]> {
   fileprivate static let names = Format(
     read: { field throws(ScenarioError) in
       try field.list("a list of names").map { name throws(ScenarioError) in try name.text("a name") }
-    }, write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) }, schema: ["type": "array"])
+    }, write: { Tree.list($0.map(Tree.string)) }, schema: ["type": "array"])
 }
 
 extension Format<[ClusterLayout.Zone]> {
@@ -174,7 +174,7 @@ extension Format<[ClusterLayout.Zone]> {
         }
         return zones
       },
-      write: { CanonicalYAML.map($0.map { (CanonicalYAML.word($0.name), list.write($0.nodes)) }) },
+      write: { Tree.map($0.map { ($0.name, list.write($0.nodes)) }, quoting: CanonicalYAML.isAmbiguous) },
       schema: ["type": "object"])
   }
 }

@@ -106,13 +106,13 @@ extension Format<SPIFFEID> {
     read: { field throws(ScenarioError) in
       let text = try field.text("a SPIFFE ID")
       do { return try SPIFFEID(text) } catch { throw field.error("\(error)") }
-    }, write: { CanonicalYAML.quoted("\($0)") }, schema: ["type": "string"])
+    }, write: { Tree.string("\($0)") }, schema: ["type": "string"])
 }
 
 extension Format<String> {
   fileprivate static let endpoint = Format(
     read: { field throws(ScenarioError) in try (field.text("an endpoint").contains(":") ? text : path).read(field)
     },
-    write: CanonicalYAML.quoted, schema: ["type": "string"])
+    write: Tree.string, schema: ["type": "string"])
 }
 #endif

@@ -67,7 +67,7 @@ extension Format<NodeID> {
         guard found.count == 1 else { throw field.mismatch(expected: "one node") }
         return found[0]
       },
-      write: { CanonicalYAML.word(names[$0.index]) }, schema: ["type": "string"])
+      write: { Tree.word(names[$0.index]) }, schema: ["type": "string"])
   }
 }
 
@@ -98,9 +98,9 @@ extension Format<RaftSettings.Begin.Logs> {
       },
       write: { logs in
         switch logs {
-        case .same(let count): "\(count)"
-        case .each(let counts): CanonicalYAML.list(counts.map { "\($0)" })
-        case .shuffled: "shuffled"
+        case .same(let count): .number(count)
+        case .each(let counts): Tree.list(counts.map { .number($0) })
+        case .shuffled: .plain("shuffled")
         }
       },
       schema: ["anyOf": [count.schema, ["type": "array", "items": count.schema], ["const": "shuffled"]]])

@@ -7,12 +7,12 @@ import FaultlineRaft
 package struct ExtensionChoice: Hashable, Sendable {
   /// The extension; nil for the built-in behavior.
   let value: (any RaftExtension)?
-  /// The name and the parameters as YAML, which identify the extension.
-  let text: String
+  /// The name and the parameters, which identify the extension.
+  let written: Tree
 
   init(builtIn point: ExtensionPoint) {
     value = nil
-    text = point.rawValue
+    written = .plain(point.rawValue)
   }
 
   /// Parses `NAME` or `{NAME: {PARAMETER: VALUE, …}}`.
@@ -34,17 +34,18 @@ package struct ExtensionChoice: Hashable, Sendable {
     let reader = try ParameterReader(parameters, nodes: nodes)
     value = try types.first { $0.name == name }.map(reader.make)
     try reader.rejectUnread()
-    text = CanonicalYAML.flow(field.value)
+    written = field.value.canonical()
   }
 
   static func format(for point: ExtensionPoint, nodes: [String]) -> Format<ExtensionChoice> {
     Format(
-      read: { field throws(ScenarioError) in try ExtensionChoice(field, for: point, nodes: nodes) }, write: \.text,
+      read: { field throws(ScenarioError) in try ExtensionChoice(field, for: point, nodes: nodes) },
+      write: \.written,
       schema: ["type": ["string", "object"]])
   }
 
-  package static func == (left: Self, right: Self) -> Bool { left.text == right.text }
-  package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+  package static func == (left: Self, right: Self) -> Bool { left.written == right.written }
+  package func hash(into hasher: inout Hasher) { hasher.combine(written) }
 }
 
 /// Provides an extension with its parameters, and records which ones it has read.

@@ -150,7 +150,7 @@ extension Format<[MembershipPart]> {
         return parts
       },
       write: { parts in
-        parts.isEmpty ? "abandon" : CanonicalYAML.map(parts.map { ($0.kind.rawValue, selector.write($0.servers)) })
+        parts.isEmpty ? .plain("abandon") : Tree.map(parts.map { ($0.kind.rawValue, selector.write($0.servers)) })
       },
       schema: [
         "anyOf": [

@@ -38,16 +38,16 @@ package struct RaftOverride: Hashable, Sendable {
     return override
   }
 
-  var written: CanonicalYAML.Pairs {
+  var written: Tree.Pairs {
     Self.pairs(of: field).map { key, value in
       guard key == "healing", let policySource, let healing = field.inner(key) else { return (key, value) }
       let policy = ClusterHealingSettings.policyKey.value(policySource).map { [("policy", $0)] } ?? []
-      return (key, CanonicalYAML.map(Self.pairs(of: healing) + policy))
+      return (key, Tree.map(Self.pairs(of: healing) + policy))
     }
   }
 
-  private static func pairs(of field: Field) -> CanonicalYAML.Pairs {
-    (field.entries ?? []).map { ($0.key, CanonicalYAML.flow($0.field.value)) }
+  private static func pairs(of field: Field) -> Tree.Pairs {
+    (field.entries ?? []).map { ($0.key, $0.field.value.canonical()) }
   }
 
   func apply(to settings: inout RaftSettings) {
@@ -64,7 +64,7 @@ package struct RaftOverride: Hashable, Sendable {
   }
 
   package static func == (left: Self, right: Self) -> Bool { left.written.elementsEqual(right.written, by: ==) }
-  package func hash(into hasher: inout Hasher) { hasher.combine(CanonicalYAML.map(written)) }
+  package func hash(into hasher: inout Hasher) { hasher.combine(Tree.map(written)) }
 }
 
 extension Field {

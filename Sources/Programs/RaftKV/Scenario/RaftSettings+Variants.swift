@@ -76,9 +76,9 @@ extension RaftSettings {
         + "'healing' count majorities")
   }
 
-  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs { nodeOverrides[node]?.written ?? [] }
+  package func written(ofNode node: NodeID) -> Tree.Pairs { nodeOverrides[node]?.written ?? [] }
 
-  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs { variants[index].override.written }
+  package func written(ofVariant index: Int) -> Tree.Pairs { variants[index].override.written }
 
   /// Rejects settings that make lease reads unsafe. A lease is valid only if no follower votes for another server
   /// within the leader's minimum election timeout, so the settings of all servers must be checked together.

@@ -67,12 +67,12 @@ package struct RuleSet: Sendable {
       var labels = rule.labels
       if rule.isAlert, title(of: index) != rule.name { labels[Self.indexLabel] = "\(index)" }
       let durations = [("for", rule.pending), ("keep_firing_for", rule.keepFiringFor)].filter { $0.1 > .zero }
-      let pairs: CanonicalYAML.Pairs = [
-        (rule.isAlert ? "alert" : "record", CanonicalYAML.quoted(rule.name)),
-        ("expr", CanonicalYAML.quoted(rule.expression.text)),
+      let pairs: Tree.Pairs = [
+        (rule.isAlert ? "alert" : "record", Tree.string(rule.name)),
+        ("expr", Tree.string(rule.expression.text)),
         ("labels", Format.texts.write(labels)),
       ]
-      return text + "  - \(CanonicalYAML.map(pairs + durations.map { ($0.0, $0.1.promQL) }))\n"
+      return text + "  - \(Tree.map(pairs + durations.map { ($0.0, .plain($0.1.promQL)) }))\n"
     }
   }
 

@@ -57,7 +57,7 @@ extension Fault {
   }
 
   /// Returns the keys of the fault with their values as YAML.
-  package func written(_ context: FaultContext) -> CanonicalYAML.Pairs {
+  package func written(_ context: FaultContext) -> Tree.Pairs {
     Self.keys(context).compactMap { key in key.write(self).map { (key.name, $0) } }
   }
 }

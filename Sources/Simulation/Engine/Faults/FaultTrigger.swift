@@ -87,9 +87,9 @@ package struct FaultTrigger: Hashable, Sendable {
       },
       write: { trigger in
         if case .cluster(let event) = trigger.event, trigger == FaultTrigger(trigger.event) {
-          return event.rawValue
+          return .plain(event.rawValue)
         }
-        return CanonicalYAML.map(keys.write(trigger))
+        return Tree.map(keys.write(trigger))
       }, schema: ["anyOf": [Format<ClusterEvent>.word.schema, keys.schema]])
   }
 
@@ -186,7 +186,7 @@ extension Format<[FaultTrigger.Call]> {
     read: { field throws(ScenarioError) in
       try field.oneOrMore("system calls, such as write or sync").map(Format<FaultTrigger.Call>.word.read)
     },
-    write: { $0.count == 1 ? $0[0].rawValue : CanonicalYAML.list($0.map(\.rawValue)) },
+    write: { $0.count == 1 ? .plain($0[0].rawValue) : .list($0.map { .plain($0.rawValue) }) },
     schema: [
       "anyOf": [
         Format<FaultTrigger.Call>.word.schema, ["type": "array", "items": Format<FaultTrigger.Call>.word.schema],

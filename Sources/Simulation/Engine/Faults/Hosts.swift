@@ -153,9 +153,9 @@ package struct Hosts: Equatable, Sendable {
   }
 }
 
-extension CanonicalYAML {
-  /// Serializes hosts as a single name or a list of names.
-  package static func hosts(_ members: [NodeID], _ hosts: Hosts) -> String {
+extension Tree {
+  /// Hosts as a single name or a list of names.
+  package static func hosts(_ members: [NodeID], _ hosts: Hosts) -> Tree {
     let names = members.map { word(hosts.name(of: $0)) }
     return names.count == 1 ? names[0] : list(names)
   }
@@ -170,7 +170,7 @@ extension Format where Value == [NodeID] {
         if let expected, try field.list("a list of nodes").isEmpty { throw field.mismatch(expected: expected) }
         return try Hosts(nodes: names).hosts(field, nodesOnly: true).sorted()
       },
-      write: { CanonicalYAML.list($0.map { CanonicalYAML.word(names[$0.index]) }) },
+      write: { Tree.list($0.map { Tree.word(names[$0.index]) }) },
       schema: ScenarioSchema.reference("hosts"))
   }
 }

@@ -94,7 +94,7 @@ extension Format<Selector> {
     let hosts = context.hosts
     return Format(
       read: { field throws(ScenarioError) in try hosts.selector(field, hasOtherSide: hasOtherSide) },
-      write: { CanonicalYAML.selector($0, hosts) }, schema: ScenarioSchema.reference("selector"))
+      write: { Tree.selector($0, hosts) }, schema: ScenarioSchema.reference("selector"))
   }
 
   package func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
@@ -105,16 +105,16 @@ extension Format<Selector> {
   }
 }
 
-extension CanonicalYAML {
-  package static func selector(_ selector: Selector, _ hosts: Hosts) -> String {
+extension Tree {
+  package static func selector(_ selector: Selector, _ hosts: Hosts) -> Tree {
     switch selector {
     case .hosts(let members): self.hosts(members, hosts)
     case .domain(let domain, let choice): map([(domain.rawValue, word(hosts.name(of: choice, in: domain)))])
-    case .several(let count): map([("random", "\(count)")])
+    case .several(let count): map("random", number(count))
     case .among(let group, .all): word(Hosts.role(of: hosts.name(of: group[0])))
     case .among(let group, let inner):
       map([("role", word(Hosts.role(of: hosts.name(of: group[0])))), ("select", self.selector(inner, hosts))])
-    default: hosts.word(for: selector)
+    default: hosts.word(for: selector).map(plain) ?? list([])
     }
   }
 }
@@ -125,12 +125,12 @@ extension Hosts {
     program.roles.map(\.word) + Selector.words.map(\.key).filter { $0 != "clients" || clients > 0 }
   }
 
-  fileprivate func word(for selector: Selector) -> String {
+  fileprivate func word(for selector: Selector) -> String? {
     if case .state(let state) = selector { return state.rawValue }
     let role = program.roles.first {
       selector == ($0.selectsAll ? .allTagged($0.tag) : .tagged($0.tag))
     }
-    return role?.word ?? Selector.words.first { $0.value == selector }?.key ?? "[]"
+    return role?.word ?? Selector.words.first { $0.value == selector }?.key
   }
 
   fileprivate func selector(_ field: Field, hasOtherSide: Bool) throws(ScenarioError) -> Selector {
@@ -238,7 +238,7 @@ extension Hosts {
     case .several(let count): "\(count) random"
     case .among(let group, let inner):
       (inner == .all ? "" : "\(name(inner)) of ") + Self.role(of: name(of: group[0]))
-    default: word(for: selector)
+    default: word(for: selector) ?? "[]"
     }
   }
 

@@ -79,7 +79,7 @@ extension Format<Nanoseconds> {
       guard step != .zero else { throw field.mismatch(expected: "a nonzero duration") }
       return step
     },
-    write: { $0 < .zero ? "-" + Units.text(.zero - $0) : Units.text($0) }, schema: ["type": "string"])
+    write: { $0 < .zero ? .plain("-" + Units.text(.zero - $0)) : .duration($0) }, schema: ["type": "string"])
 }
 
 extension Format<Bool> {
@@ -90,7 +90,7 @@ extension Format<Bool> {
       }
       return true
     },
-    write: { "\($0)" }, schema: ["const": true])
+    write: Format<Bool>.flag.write, schema: ["const": true])
 }
 
 extension FaultAction {

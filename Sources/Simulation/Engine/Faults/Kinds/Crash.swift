@@ -87,7 +87,7 @@ extension Format<Survival> {
         return .part(number)
       }
     },
-    write: \.word,
+    write: { .plain($0.word) },
     schema: ["anyOf": [["enum": ["nothing", "everything"]], Format<UInt32>.integer(0...UInt32.max).schema]])
 }
 

@@ -68,7 +68,7 @@ package struct Damage: HostFault {
         }
         return Damage(hosts: try selector.read(field), records: 1)
       },
-      write: { CanonicalYAML.map(section.write($0)) }, schema: ["anyOf": [selector.schema, section.schema]])
+      write: { Tree.map(section.write($0)) }, schema: ["anyOf": [selector.schema, section.schema]])
     return [
       Key(
         key, \.self, format,

@@ -103,7 +103,7 @@ extension Format<UInt32> {
         return mask
       },
       write: { mask in
-        CanonicalYAML.list(names.enumerated().filter { mask >> UInt32($0.offset) & 1 == 1 }.map(\.element))
+        Tree.list(names.enumerated().filter { mask >> UInt32($0.offset) & 1 == 1 }.map { .plain($0.element) })
       },
       schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1, "items": ["type": "string"]]]])
   }

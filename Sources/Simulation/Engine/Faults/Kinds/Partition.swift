@@ -207,15 +207,15 @@ extension Format<PartitionShape> {
       write: { shape in
         switch shape {
         case .circle(let order):
-          "{ring: \(CanonicalYAML.list(order.map { CanonicalYAML.word(hosts.name(of: $0)) }))}"
-        case .isolate(let selector): "{isolate: \(CanonicalYAML.selector(selector, hosts))}"
+          .map("ring", .list(order.map { .word(hosts.name(of: $0)) }))
+        case .isolate(let selector): .map("isolate", .selector(selector, hosts))
         case .oneWay(let from, let to):
-          CanonicalYAML.map([
-            ("from", CanonicalYAML.selector(from, hosts)), ("to", CanonicalYAML.selector(to, hosts)),
+          Tree.map([
+            ("from", Tree.selector(from, hosts)), ("to", Tree.selector(to, hosts)),
           ])
         case .groups(let groups):
-          "{groups: \(CanonicalYAML.list(groups.map { CanonicalYAML.list($0.map { CanonicalYAML.word(hosts.name(of: $0)) }) }))}"
-        default: words.first { $0.shape == shape }?.word ?? ""
+          .map("groups", .list(groups.map { .list($0.map { .word(hosts.name(of: $0)) }) }))
+        default: .plain(words.first { $0.shape == shape }?.word ?? "")
         }
       },
       schema: schema)

@@ -76,7 +76,7 @@ extension Format<Int> {
         }
         return variants.firstIndex(of: try field.word(of: variants)) ?? 0
       },
-      write: { variants.indices.contains($0) ? CanonicalYAML.word(variants[$0]) : "" }, schema: ["type": "string"])
+      write: { variants.indices.contains($0) ? Tree.word(variants[$0]) : .plain("") }, schema: ["type": "string"])
   }
 }
 
