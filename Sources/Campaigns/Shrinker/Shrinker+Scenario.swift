@@ -146,8 +146,7 @@ extension Shrinker {
             $0.cluster.racks = []
           }
         },
-        { $0.changed { $0.schedule = .plan(.earliest) } },
-        { scenario in scenario.changed { $0.schedule = .plan(scenario.schedule.plan(seed: scenario.seed)) } },
+        { $0.changed { $0.schedule = .earliest } },
         { $0.changed { $0.cluster.restartAfter = .seconds(1) } },
       ] + ofProgram + [
         { $0.changed { $0.workload?.timeout = .seconds(1) } },

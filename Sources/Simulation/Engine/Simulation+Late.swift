@@ -12,9 +12,6 @@ extension Simulation {
     queue.forEachPending(notAfter: now) { event, payload in
       if let lane = payload.lane, isIncluded(lane) { dueEvents.append(event) }
     }
-    scheduler.forEachWaiting(in: queue) { event, lane in
-      if let lane, isIncluded(lane) { dueEvents.append(event) }
-    }
     return dueEvents.sorted().map(\.handle)
   }
 

@@ -212,27 +212,13 @@ package struct ProgramInterface: Sendable {
   case earliest
   /// Runs the event with the highest random priority among the events within `window` of the oldest pending event.
   /// At `depth` − 1 random points in the run, the link or process that would run next is demoted to a low priority.
-  case priorities(depth: Int, window: Nanoseconds, of: PriorityHolder)
-  /// Every event runs at its scheduled time, except for at most `bound` delays of the given duration.
-  case delays(bound: Int, by: Nanoseconds)
-
-  @usableFromInline package enum PriorityHolder: String, Sendable, CaseIterable {
-    /// Each link has its own scheduling priority. The local events of a process share one priority, as if they
-    /// arrived over an additional link.
-    case links
-    /// Each process shares one priority with all of its inbound links.
-    case processes
-  }
+  case priorities(depth: Int, window: Nanoseconds)
 
   func scheduler(shufflesTies: Bool, over duration: Nanoseconds, _ choices: Choices) -> Scheduler {
     switch self {
     case .earliest: shufflesTies ? .seededTies(choices) : .earliest
-    case .priorities(let depth, let window, let holder):
-      .priorities(
-        PriorityScheduling(
-          depth: depth, window: window, byProcess: holder == .processes, over: duration, choices))
-    case .delays(let bound, let time):
-      .delays(DelayScheduling(bound: bound, by: time, shufflesTies: shufflesTies, over: duration, choices))
+    case .priorities(let depth, let window):
+      .priorities(PriorityScheduling(depth: depth, window: window, over: duration, choices))
     }
   }
 }

@@ -197,28 +197,6 @@ extension EventQueue {
     return EventPosition(storage.wheel.nodes[Int(entry.slot)], slot: entry.slot)
   }
 
-  /// Excludes an event from the queue's order until `rearm` is called. The event keeps its time and stays pending,
-  /// but only `take` dequeues it, and only `pendingInOrder` and the unbounded `forEachPending` visit it. O(1)
-  /// amortized.
-  @inlinable
-  package mutating func setAside(_ handle: EventHandle) {
-    guard isPending(handle) else { return }
-    ensureUnique()
-    storage.wheel.setAside(handle.slot)
-  }
-
-  /// Whether the event is still pending and was not rescheduled after `position` was obtained.
-  @inlinable
-  package func isPending(_ position: EventPosition) -> Bool {
-    isPending(position.handle) && storage.wheel.nodes[Int(position.handle.slot)].sequence == position.sequence
-  }
-
-  /// Calls `body` with the payload of an event, which must be pending.
-  @inlinable
-  package func withPayload<Result>(of handle: EventHandle, _ body: (borrowing Payload) -> Result) -> Result {
-    body(storage.payloads[Int(handle.slot)])
-  }
-
   /// Calls `body` for every pending event up to `limit`. The order is unspecified but deterministic: it depends
   /// only on the operations performed on the queue.
   @inlinable

@@ -13,22 +13,19 @@ import FaultlinePrimitives
 /// the paper. Priorities are assigned to links instead of threads, following the event chains of Ozkan, Majumdar,
 /// Niksic, Befrouei and Weissenbacher (OOPSLA 2018).
 @usableFromInline package struct PriorityScheduling: Sendable {
-  @usableFromInline var choices: Choices
+  @usableFromInline let choices: Choices
   @usableFromInline let window: Nanoseconds
-  /// Whether all links to a process have the same priority.
-  @usableFromInline let byProcess: Bool
-  @usableFromInline var points: SchedulePoints
+  @usableFromInline var points: ChangePoints
   /// The lanes that were demoted at a priority change point, with their new priorities.
   @usableFromInline var lowered: ContiguousArray<(lane: Lane, priority: UInt64)> = []
   /// The time of the last dequeued event.
   @usableFromInline var clock = Instant.zero
 
   /// Creates the scheduler. `depth`, `window` and `duration` must be positive.
-  package init(depth: Int, window: Nanoseconds, byProcess: Bool, over duration: Nanoseconds, _ choices: Choices) {
+  package init(depth: Int, window: Nanoseconds, over duration: Nanoseconds, _ choices: Choices) {
     self.choices = choices
     self.window = window
-    self.byProcess = byProcess
-    points = SchedulePoints(depth - 1, over: duration, .changePoint, choices)
+    points = ChangePoints(depth - 1, over: duration, choices)
   }
 
   @inlinable
@@ -67,7 +64,7 @@ import FaultlinePrimitives
     var earliest: EventPosition?
     queue.forEachPending(notAfter: end) { event, payload in
       if earliest.map({ event < $0 }) ?? true { earliest = event }
-      let lane = payload.lane.map { byProcess ? Lane(of: $0.to) : $0 }
+      let lane = payload.lane
       let priority = lane.map(priority) ?? 0
       if let best {
         guard priority > best.priority || priority == best.priority && event < best.event else { return }
@@ -84,6 +81,44 @@ import FaultlinePrimitives
   func priority(of lane: Lane) -> UInt64 {
     for each in lowered where each.lane == lane { return each.priority }
     return choices.word(.schedulePriority, Entities(UInt64(lane.from), UInt64(lane.to)), 0) | 1 << 63
+  }
+}
+
+/// The random points at which a priority changes. Each point consists of a time and a number of events to skip after
+/// that time. Skipping lets a point fall in the middle of a burst of events, not just at its start.
+@usableFromInline struct ChangePoints: Hashable, Sendable {
+  @usableFromInline struct Point: Hashable, Sendable {
+    /// The point's zero-based index in the order of generation.
+    @usableFromInline let number: UInt64
+    @usableFromInline let moment: Instant
+    @usableFromInline var skip: UInt64
+  }
+
+  /// The exclusive upper bound of `Point.skip`.
+  private static let burst: UInt64 = 32
+
+  /// The remaining points in descending order of time, so that the next one is last.
+  private var remaining: [Point]
+
+  /// Draws `count` random points within `duration`, which must be positive unless `count` is 0.
+  init(_ count: Int, over duration: Nanoseconds, _ choices: Choices) {
+    let points = (0..<UInt64(count)).map { number in
+      let moment = choices.choose(.changePoint, Entities(number), 0, below: UInt64(duration.count))
+      let skip = choices.choose(.changePoint, Entities(number), 1, below: Self.burst)
+      return Point(number: number, moment: Instant(nanoseconds: Int64(moment)), skip: skip)
+    }
+    remaining = points.sorted { ($0.moment, $0.number) > ($1.moment, $1.number) }
+  }
+
+  /// Removes and returns the change point that applies to an event at `time`, if any. Call this method exactly
+  /// once per event, because each call decrements the `skip` counter of the next due point.
+  @usableFromInline mutating func take(at time: Instant) -> Point? {
+    guard let next = remaining.last, next.moment <= time else { return nil }
+    guard next.skip == 0 else {
+      remaining[remaining.count - 1].skip -= 1
+      return nil
+    }
+    return remaining.removeLast()
   }
 }
 

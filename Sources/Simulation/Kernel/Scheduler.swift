@@ -12,7 +12,6 @@ import FaultlinePrimitives
   /// Runs events in time order and breaks ties randomly.
   case seededTies(SeededTies)
   case priorities(PriorityScheduling)
-  case delays(DelayScheduling)
 
   /// Creates a scheduler that runs events in time order and breaks ties using `choices`.
   @inlinable
@@ -27,7 +26,7 @@ import FaultlinePrimitives
     switch self {
     case .earliest:
       return queue.popFirst(notAfter: limit)
-    case .seededTies, .priorities, .delays:
+    case .seededTies, .priorities:
       return chosen(from: &queue, notAfter: limit)
     }
   }
@@ -48,18 +47,6 @@ import FaultlinePrimitives
     case .priorities(var priorities):
       defer { self = .priorities(priorities) }
       return priorities.next(from: &queue, notAfter: limit)
-    case .delays(var delays):
-      defer { self = .delays(delays) }
-      return delays.next(from: &queue, notAfter: limit)
-    }
-  }
-
-  /// Calls `body` for each event that is already due but that the scheduler has postponed.
-  /// `EventQueue.forEachPending(notAfter:)` does not visit these events.
-  package func forEachWaiting<Payload>(in queue: EventQueue<Payload>, _ body: (EventPosition, Lane?) -> Void) {
-    guard case .delays(let delays) = self else { return }
-    for lane in delays.waiting {
-      for event in lane.events[lane.head...] where queue.isPending(event) { body(event, lane.lane) }
     }
   }
 }
@@ -67,7 +54,7 @@ import FaultlinePrimitives
 /// Breaks ties between simultaneous events randomly. Each random choice is determined by the seed and the number of
 /// ties broken so far.
 @usableFromInline package struct SeededTies: Hashable, Sendable {
-  @usableFromInline var choices: Choices
+  @usableFromInline let choices: Choices
   @usableFromInline var occurrence: UInt64 = 0
 
   @inlinable

@@ -90,8 +90,7 @@
   @usableFromInline package var count = 0
   /// A sink for the bytes that `EventQueue.prefetch` reads. The value is never used.
   @usableFromInline var prefetchSink: UInt8 = 0
-  /// The number of stale entries left behind by removed or rescheduled slots. The count may be too high, because a
-  /// slot that was previously set aside is counted twice. This is harmless: it only triggers a cleanup earlier.
+  /// The number of stale entries left behind by removed or rescheduled slots.
   @usableFromInline var staleCount = 0
 
   func copy() -> TimingWheel {
@@ -138,13 +137,6 @@ extension TimingWheel {
   package mutating func remove(_ slot: UInt32) {
     nodes[Int(slot)].stamp &+= 1
     release(slot)
-    recordStale()
-  }
-
-  /// Unschedules a pending slot without freeing it. O(1) amortized.
-  @inlinable
-  package mutating func setAside(_ slot: UInt32) {
-    nodes[Int(slot)].stamp &+= 1
     recordStale()
   }
 

@@ -133,7 +133,7 @@ extension Scenario {
     )
     Key(
       "schedule", \.schedule, { .schedule($0?.duration ?? Units.maxDuration) },
-      "How events are scheduled: `earliest` runs them in time order; `pct`, `delays` and `mixed` add random "
+      "How events are scheduled: `earliest` runs them in time order; `pct` adds random "
         + "delays that help to find rare bugs."
     ).page("reference/search.md#schedules")
   }

@@ -27,7 +27,7 @@ extension Scenario {
     plan.healAt = healAt
     plan.domains = FailureDomains(
       zones: cluster.zones.map(\.hosts), racks: cluster.racks.map(\.hosts))
-    plan.schedule = self.schedule.plan(seed: seed)
+    plan.schedule = self.schedule
     return plan
   }
 }

@@ -19,7 +19,7 @@ package struct Scenario: Hashable, Sendable {
   package var healAt: Instant
   package var heals: Heals
   package var ties: Ties
-  package var schedule: Schedule
+  package var schedule: SchedulePlan
   package var cluster: Cluster
   package var network: NetworkPlan
   package var disks: PerHost<DiskProfile>
@@ -62,7 +62,7 @@ package struct Scenario: Hashable, Sendable {
     healAt = .zero
     heals = .all
     ties = .sequence
-    schedule = .plan(.earliest)
+    schedule = .earliest
     cluster = Cluster(program: program)
     network = NetworkPlan()
     disks = PerHost(base: .standard)
@@ -94,13 +94,6 @@ package struct Scenario: Hashable, Sendable {
     case sequence
     /// Simultaneous events run in a random order that depends on the seed.
     case seeded
-  }
-
-  /// The strategy for ordering events that are due at different instants.
-  package enum Schedule: Hashable, Sendable {
-    case plan(SchedulePlan)
-    /// The scheduling strategy is chosen at random for each seed.
-    case mixed
   }
 
   package struct Cluster: Hashable, Sendable {

@@ -69,7 +69,7 @@ package struct SplitVoteTheory: Hashable, Sendable {
     return isReliable && link.reordering.isZero && link.bandwidth == nil && scenario.network.exceptions.isEmpty
       && scenario.network.matrix == nil
       && disk.write == never && disk.sync == never && disk.failure.isZero && scenario.disks.exceptions.isEmpty
-      && scenario.clocks == .init(base: .exact) && scenario.choices.isEmpty && scenario.schedule == .plan(.earliest)
+      && scenario.clocks == .init(base: .exact) && scenario.choices.isEmpty && scenario.schedule == .earliest
   }
 
   /// The probability of a split vote: Σ C(up, k) lᵏ (1 − l)^(up − k), where l is `latency` and k ranges from `up -

@@ -8,9 +8,7 @@ import Testing
 
 @Suite("Event schedules")
 struct RunScheduleTests {
-  static let schedules = [
-    "pct", "{pct: {depth: 12, window: 60ms, priorities: processes}}", "{delays: {bound: 40, by: 200ms}}", "mixed",
-  ]
+  static let schedules = ["pct", "{pct: {depth: 12, window: 60ms}}"]
 
   @Test("Safety and linearizability hold under every schedule", .slow, arguments: schedules)
   func holds(_ schedule: String) throws {
@@ -33,7 +31,7 @@ struct RunScheduleTests {
     let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
     let first = try Run(scenario, seed: 3, telemetry: .off).perform()
     #expect(first.digest == (try Run(scenario, seed: 3).perform().digest))
-    if schedule != "mixed" { #expect(first.digest != baseline.digest) }
+    #expect(first.digest != baseline.digest)
   }
 
   @Test("A fork of a run with a schedule reaches the same digest as the original", .slow, arguments: schedules)
@@ -53,28 +51,5 @@ struct RunScheduleTests {
     var straight = raft.simulation(of: scenario, seed: 2)
     _ = straight.run(until: .zero + .seconds(30))
     #expect(straight.digest == original.digest)
-  }
-
-  @Test("`mixed` picks each kind of schedule about equally often, and always the same for a seed")
-  func mixed() {
-    let plans = (0..<900).map { Scenario.Schedule.mixed.plan(seed: $0) }
-    #expect(plans == (0..<900).map { Scenario.Schedule.mixed.plan(seed: $0) })
-    var counts = [0, 0, 0]
-    for plan in plans {
-      switch plan {
-      case .earliest: counts[0] += 1
-      case .priorities(let depth, let window, _):
-        counts[1] += 1
-        #expect((2...10).contains(depth) && window >= .milliseconds(1) && window <= .milliseconds(64))
-      case .delays(let bound, let time):
-        counts[2] += 1
-        #expect((1...16).contains(bound) && time >= .milliseconds(1) && time <= .milliseconds(256))
-      }
-    }
-    // 300 are expected; six standard deviations are 85.
-    #expect(counts.allSatisfy { (215...385).contains($0) })
-    #expect(
-      Scenario.Schedule.plan(.delays(bound: 1, by: .seconds(1))).plan(seed: 5) == .delays(bound: 1, by: .seconds(1))
-    )
   }
 }

@@ -7,10 +7,7 @@ import Testing
 /// Links, timers and disks keep their guarantees under every scheduler.
 @Suite("Schedulers in a simulation")
 struct WorldScheduleTests {
-  static let plans: [SchedulePlan] = [
-    .earliest, .priorities(depth: 20, window: .milliseconds(20), of: .links),
-    .priorities(depth: 20, window: .milliseconds(20), of: .processes), .delays(bound: 60, by: .milliseconds(30)),
-  ]
+  static let plans: [SchedulePlan] = [.earliest, .priorities(depth: 20, window: .milliseconds(20))]
 
   private static func harness(
     _ probes: [Probe], _ plan: SchedulePlan, _ seed: UInt64, network: LinkProfile, faults: [PlannedFault] = [],
@@ -54,7 +51,7 @@ struct WorldScheduleTests {
         network: .stream(.constant(.milliseconds(4))))
       harness.run(for: .seconds(2))
       #expect(harness[1].messages.count == 200)
-      // The sender's timer and the message may be late, each by the window or a delay.
+      // The sender's timer and the message may be late, each by the window.
       for message in harness[1].messages {
         let time = message.at - sent[Int(message.number)].at
         #expect(time >= .milliseconds(4))

@@ -9,18 +9,6 @@ private struct Job: Schedulable, Hashable {
   var lane: Lane?
 }
 
-/// An event that counts how often a scheduler reads the lane of any event.
-private struct Watched: Schedulable {
-  final class AccessCounter { var count = 0 }
-  let number: Int
-  let accesses: AccessCounter
-
-  var lane: Lane? {
-    accesses.count += 1
-    return Lane(of: UInt32(number % 50))
-  }
-}
-
 /// A queue workload in which jobs push, cancel and rearm other jobs.
 private struct QueueDriver {
   struct Done: Hashable {
@@ -92,21 +80,13 @@ struct ScheduleTests {
   static let span = Nanoseconds.milliseconds(8)
   static let window = Nanoseconds.microseconds(400)
 
-  static func priorities(_ seed: UInt64, depth: Int = 4, byProcess: Bool = false) -> Scheduler {
+  static func priorities(_ seed: UInt64, depth: Int = 4) -> Scheduler {
     .priorities(
-      PriorityScheduling(depth: depth, window: window, byProcess: byProcess, over: span, Choices(seed: seed)))
-  }
-
-  static func delays(_ seed: UInt64, bound: Int = 6, shuffles: Bool = false) -> Scheduler {
-    .delays(
-      DelayScheduling(bound: bound, by: window, shufflesTies: shuffles, over: span, Choices(seed: seed)))
+      PriorityScheduling(depth: depth, window: window, over: span, Choices(seed: seed)))
   }
 
   static func strategies(_ seed: UInt64) -> [Scheduler] {
-    [
-      .seededTies(Choices(seed: seed)), priorities(seed), priorities(seed, byProcess: true), delays(seed),
-      delays(seed, shuffles: true),
-    ]
+    [.seededTies(Choices(seed: seed)), priorities(seed)]
   }
 
   @Test(
@@ -156,20 +136,6 @@ struct ScheduleTests {
     #expect(late.count { $0 > .zero } > driver.done.count / 10)
   }
 
-  @Test(
-    "With delays, only a few events are late, and none if the bound is zero", arguments: 0..<30 as Range<UInt64>)
-  func few(seed: UInt64) {
-    var driver = QueueDriver(Self.delays(seed))
-    driver.run()
-    let late = driver.done.filter { $0.at > $0.due }
-    #expect(!late.isEmpty && late.count < driver.done.count / 5)
-    var none = QueueDriver(Self.delays(seed, bound: 0))
-    none.run()
-    var usual = QueueDriver(.earliest)
-    usual.run()
-    #expect(none.done == usual.done)
-  }
-
   @Test("Running in slices of time does not change the order of events", arguments: 0..<20 as Range<UInt64>)
   func slices(seed: UInt64) {
     for strategy in Self.strategies(seed) {
@@ -202,11 +168,9 @@ struct ScheduleTests {
       driver.run()
       return driver.done.map(\.job.number)
     }
-    for make in [{ Self.priorities($0) }, { Self.delays($0) }] as [(UInt64) -> Scheduler] {
-      let orders = (0..<20).map { order(make(UInt64($0))) }
-      #expect(Set(orders).count == 20)
-      #expect(orders == (0..<20).map { order(make(UInt64($0))) })
-    }
+    let orders = (0..<20).map { order(Self.priorities(UInt64($0))) }
+    #expect(Set(orders).count == 20)
+    #expect(orders == (0..<20).map { order(Self.priorities(UInt64($0))) })
   }
 
   /// Whether the later of two events in different lanes, 0.3 ms apart, runs first.
@@ -223,8 +187,6 @@ struct ScheduleTests {
     let first = (0..<1_000).count { overtakes(Self.priorities(UInt64($0), depth: 1)) }
     // 500 are expected; six standard deviations are 95.
     #expect((405...595).contains(first))
-    let shared = (0..<1_000).count { overtakes(Self.priorities(UInt64($0), depth: 1, byProcess: true)) }
-    #expect(shared == 0)
   }
 
   @Test("The priority of a lane changes only at change points")
@@ -233,7 +195,7 @@ struct ScheduleTests {
     func changes(_ depth: Int, _ seed: UInt64) -> Int {
       var scheduler = Scheduler.priorities(
         PriorityScheduling(
-          depth: depth, window: Self.window, byProcess: false, over: .milliseconds(500), Choices(seed: seed)))
+          depth: depth, window: Self.window, over: .milliseconds(500), Choices(seed: seed)))
       var queue = EventQueue<Job>()
       for number in 0..<1_000 {
         let time = Instant(nanoseconds: Int64(number / 2) * 1_000_000 + Int64(number % 2) * 1_000)
@@ -252,33 +214,5 @@ struct ScheduleTests {
     #expect((0..<50).allSatisfy { changes(9, $0) <= 8 })
     #expect((0..<50).count { changes(9, $0) >= 1 } > 40)
     #expect((0..<50).count { changes(2, $0) == 1 } > 10)
-  }
-
-  @Test("While a lane is delayed, the scheduler does not examine all pending events each time")
-  func polling() {
-    let accesses = Watched.AccessCounter()
-    var queue = EventQueue<Watched>()
-    for number in 0..<4_000 {
-      queue.push(Watched(number: number, accesses: accesses), at: Instant(nanoseconds: Int64(number) * 2_000))
-    }
-    var scheduler = Self.delays(1, bound: 20)
-    while scheduler.next(from: &queue) != nil {}
-    #expect(accesses.count < 10 * 4_000)
-  }
-
-  @Test(
-    "A delayed event does not cause a search of the queue for each later event", .slow, .timeLimit(.minutes(10)))
-  func manyInFlight() {
-    var queue = EventQueue<Job>()
-    for number in 0..<40 { queue.push(Job(number: number, lane: Lane(of: UInt32(number))), at: .zero) }
-    // With a search for each event, these would take 10^11 steps.
-    for number in 40..<300_040 {
-      queue.push(Job(number: number, lane: Lane(of: 99)), at: .zero + .seconds(5) + Nanoseconds(Int64(number)))
-    }
-    var scheduler = Scheduler.delays(
-      DelayScheduling(bound: 1, by: .seconds(10), shufflesTies: false, over: Nanoseconds(1), Choices(seed: 1)))
-    var last: (number: Int, time: Instant)?
-    while let event = scheduler.next(from: &queue) { last = (event.payload.number, event.time) }
-    #expect(queue.count == 0 && last!.number < 40 && last!.time == .zero + .seconds(10))
   }
 }

@@ -7,35 +7,23 @@ extension HostileInput {
     .init(
       "a mistyped schedule",
       schedule("erliest"),
-      "5:11: schedule: found 'erliest'; expected earliest, mixed, pct or delays; did you mean 'earliest'?"),
+      "5:11: schedule: found 'erliest'; expected earliest or pct; did you mean 'earliest'?"),
     .init(
       "nothing as a schedule",
       schedule(""),
-      "5:10: schedule: found nothing; expected earliest, mixed, pct or delays"),
+      "5:10: schedule: found nothing; expected earliest or pct"),
     .init(
       "a list of schedules",
-      schedule("[pct, delays]"),
-      "5:11: schedule: found a list; expected earliest, mixed, pct or delays"),
+      schedule("[pct]"),
+      "5:11: schedule: found a list; expected earliest or pct"),
     .init(
       "an unknown strategy",
       schedule("{random: {}}"),
-      "5:12: unknown key 'random' in schedule; expected pct or delays"),
-    .init(
-      "a word with settings",
-      schedule("{mixed: {}}"),
-      "5:12: unknown key 'mixed' in schedule; expected pct or delays"),
-    .init(
-      "two strategies",
-      schedule("{pct: {}, delays: {}}"),
-      "5:21: schedule has both 'pct' and 'delays'; expected one of them"),
-    .init(
-      "no strategy",
-      schedule("{}"),
-      "5:11: schedule has none of pct or delays; expected one"),
+      "5:12: unknown key 'random' in schedule; expected pct"),
     .init(
       "a strategy without a map",
       schedule("{pct: 3}"),
-      "5:17: schedule.pct: found '3'; expected a map with depth, window or priorities"),
+      "5:17: schedule.pct: found '3'; expected a map with depth or window"),
     .init(
       "an unknown setting of a strategy",
       schedule("{pct: {windows: 5ms}}"),
@@ -52,22 +40,6 @@ extension HostileInput {
       "a window beyond the end",
       schedule("{pct: {window: 41s}}"),
       "5:26: schedule.pct.window: found '41s'; expected a time no longer than the run's duration of 40s"),
-    .init(
-      "priorities of nobody",
-      schedule("{pct: {priorities: nodes}}"),
-      "5:30: schedule.pct.priorities: found 'nodes'; expected links or processes"),
-    .init(
-      "no delays at all",
-      schedule("{delays: {bound: 0}}"),
-      "5:28: schedule.delays.bound: found '0'; expected a whole number from 1 to 1000"),
-    .init(
-      "delays without a unit",
-      schedule("{delays: {by: 10}}"),
-      "5:25: schedule.delays.by: found '10'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
-    .init(
-      "the settings of another strategy",
-      schedule("{delays: {depth: 3}}"),
-      "5:21: unknown key 'depth' in schedule.delays; expected bound or by"),
   ]
 
   /// Scenarios with invalid rare event expectations.

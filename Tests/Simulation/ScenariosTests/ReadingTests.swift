@@ -22,7 +22,7 @@ import Testing
     #expect(scenario.heals == .all)
     #expect(try ScenarioReader.read(text: Texts.gossip, file: "b.yaml").heals == .core)
     #expect(scenario.ties == .sequence)
-    #expect(scenario.schedule == .plan(.earliest))
+    #expect(scenario.schedule == .earliest)
     #expect(scenario.cluster.nodes == ["n1", "n2", "n3", "n4", "n5"])
     #expect(scenario.cluster.restartAfter == .seconds(1))
     guard let raft = scenario.cluster.raft else {
@@ -261,7 +261,7 @@ import Testing
   }
 
   @Test(arguments: [
-    "duration: 3ms\nschedule: pct\ncluster: {nodes: 3}", "duration: 3ms\nschedule: delays\ncluster: {nodes: 3}",
+    "duration: 3ms\nschedule: pct\ncluster: {nodes: 3}",
     "duration: 10s\ncluster: {nodes: 3}\nworkload: {rate: 1/s, timeout: 3us}",
     "duration: 10s\ncluster: {nodes: [a, 'null'], program: mesh, mesh: {topology: {links: [[a, 'null']]}}}",
     "duration: 10s\ncluster: {nodes: 3, raft: {check_quorum: false, leader_stickiness: true}}",
@@ -457,18 +457,13 @@ struct SchemaTests {
 
   @Test(
     arguments: [
-      ("earliest", .plan(.earliest)), ("mixed", .mixed),
-      ("pct", .plan(.priorities(depth: 3, window: .milliseconds(5), of: .links))),
-      ("{pct: {}}", .plan(.priorities(depth: 3, window: .milliseconds(5), of: .links))),
-      (
-        "{pct: {depth: 9, window: 1s, priorities: processes}}",
-        .plan(.priorities(depth: 9, window: .seconds(1), of: .processes))
-      ),
-      ("delays", .plan(.delays(bound: 5, by: .milliseconds(10)))),
-      ("{delays: {bound: 2, by: 3s}}", .plan(.delays(bound: 2, by: .seconds(3)))),
-    ] as [(String, Scenario.Schedule)])
+      ("earliest", .earliest),
+      ("pct", .priorities(depth: 3, window: .milliseconds(5))),
+      ("{pct: {}}", .priorities(depth: 3, window: .milliseconds(5))),
+      ("{pct: {depth: 9, window: 1s}}", .priorities(depth: 9, window: .seconds(1))),
+    ] as [(String, SchedulePlan)])
   func `a schedule is read correctly and unchanged after writing and reading`(
-    _ text: String, _ expected: Scenario.Schedule
+    _ text: String, _ expected: SchedulePlan
   ) throws {
     let scenario = try read(text)
     #expect(scenario.schedule == expected)

@@ -52,7 +52,7 @@ enum Texts {
     duration: 1h30m
     heal_at: 4000.5s
     ties: seeded
-    schedule: {pct: {depth: 7, window: 20ms, priorities: processes}}
+    schedule: {pct: {depth: 7, window: 20ms}}
     cluster:
       nodes: [alpha, {name: "null", disk: {sync: 5ms, failure: 0.000001%}}, {name: beta, raft: {wire_version: 1}}, "7", gamma]
       program: raft-kv
@@ -150,7 +150,6 @@ enum Texts {
     duration: 20s
     heal: core
     cluster: {nodes: 100, program: gossip, gossip: {interval: 50ms, fanout: 3, rumors: 7}}
-    schedule: {delays: {bound: 12, by: 1.5s}}
     network: {transport: datagram, latency: 1ms..20ms, loss: 10%}
     faults: [{at: 1s, for: 5s, partition: halves}, {at: 2s, for: 1s, crash: random}]
     expect: [safety, converges: {within: 5s}, {measure: spread_time.p90, at_most: 8s}]
