@@ -24,7 +24,7 @@ import scoreboard
 import services
 from scoreboard import Bug
 
-RECORDED = scenarios.SCENARIOS.parent / ".ci/runs-until-found.tsv"
+RECORDED = scenarios.ROOT / ".ci/runs-until-found.tsv"
 SEEDS = [1, 2, 3]
 POLL_SECONDS = 0.1
 VIOLATION_CODE, CRASH_CODE = 1, 70
@@ -58,12 +58,12 @@ def all_hunts():
         for system in scoreboard.BOARDS[board]():
             scenario, *settings = system.hunt
             bugs = {f"{board}/{bug.name}": bug for bug in system.bugs if bug.points}
-            yield Hunt(scoreboard.SERVERS / f"{scenario}.yaml", settings, bugs)
+            yield Hunt(scoreboard.INPUTS / f"{scenario}.yaml", settings, bugs)
     for bug in sum(services.SETS.values(), []):
         yield Hunt(bug.scenario, [], {f"services/{bug.name}": Bug(bug.name, "", bug.symptom)})
     boards = [("mutants", mutants.PATCHES / "hunt.yaml", mutants.RAFT)]
     boards += [
-        (path.stem, path, mutants.HEALING) for path in sorted(scenarios.SCENARIOS.glob("healing/hunt-*.yaml"))
+        (path.stem, path, mutants.HEALING) for path in sorted(scenarios.ROOT.glob("scenarios/healing/hunt-*.yaml"))
     ]
     for board, scenario, planted in boards:
         for name in (mutant.id for mutant in planted):

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 
-INCIDENTS = pathlib.Path(__file__).resolve().parents[1] / "scenarios/healing/incidents"
+INCIDENTS = pathlib.Path(__file__).resolve().parents[1] / "scripts/scoreboards/incidents"
 LOOPS = ("none", "naive", "default")
 # The heading, measure, statistic, divisor and unit of each column.
 COLUMNS = (

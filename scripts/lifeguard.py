@@ -51,7 +51,14 @@ def of_mesh(faultline, scenario, directory):
 
 def of_memberlist(faultline, scenario, directory):
     """Returns the same two numbers, from the output of the hosted members."""
-    build = ["go", "build", "-trimpath", "-o", directory / "member", ROOT / "scenarios/servers/memberlist/main.go"]
+    build = [
+        "go",
+        "build",
+        "-trimpath",
+        "-o",
+        directory / "member",
+        ROOT / "scripts/scoreboards/memberlist/main.go",
+    ]
     subprocess.run(build, env=os.environ | {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode"}, check=True)
     mesh = scenario["cluster"]["mesh"]
     command = (

@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 PATCHES = ROOT / "Tests/Mutants"
-REGRESSIONS = ROOT / "scenarios/regressions"
+REGRESSIONS = ROOT / "Tests/Regressions"
 # A copy of the package with all mutants in it.
 TREE = ROOT / ".build/mutants"
 PROGRAM = TREE / ".build/debug/faultline"
@@ -271,7 +271,7 @@ def parse_arguments():
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("build", help="build the executable, and print its path")
     checks = {
-        "regressions": "each scenario in scenarios/regressions fails on its mutant, and only on it",
+        "regressions": "each scenario in Tests/Regressions fails on its mutant, and only on it",
         "scenarios": "the randomized scenario that a mutant names finds it",
         "tests": "the tests that a mutant in Tests/Mutants/tested names fail on it",
     }
@@ -294,7 +294,7 @@ def main():
         return [mutant for mutant in mutants if mutant.id in (arguments.ids or ids)]
 
     def search(mutant):
-        scenario = arguments.scenario or ROOT / f"scenarios/{mutant.header['scenario']}.yaml"
+        scenario = arguments.scenario or ROOT / f"Tests/Scenarios/{mutant.header['scenario']}.yaml"
         return check_scenario(mutant, scenario, arguments.seeds, [f"--set={each}" for each in arguments.set])
 
     pool = concurrent.futures.ThreadPoolExecutor(os.cpu_count())

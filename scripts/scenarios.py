@@ -28,16 +28,18 @@ from typing import NamedTuple
 
 from ruamel.yaml import YAML
 
-SCENARIOS = pathlib.Path(__file__).resolve().parents[1] / "scenarios"
-# Maps the path of an example executable, as scenarios spell it, to its build command in scenarios/servers.
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+# The directories that hold scenarios and their programs. A scenario may extend one in another directory.
+DIRECTORIES = ["scenarios", "Tests/Scenarios", "Tests/Regressions", "scripts/scoreboards"]
+# Maps the path of an example executable, as scenarios spell it, to its build command.
 BUILDS = {
-    "/kv/kv": ["go", "build", "-trimpath", "-o", "kv/kv", "kv/main.go"],
-    "/bin/client": ["sh", "crashes/build.sh"],
-    "/bin/request": ["sh", "protocol/hashicorp/build.sh"],
-    "/bin/raft": ["sh", "protocol/build.sh"],
+    "/kv/kv": ["go", "build", "-trimpath", "-o", "scenarios/servers/kv/kv", "scenarios/servers/kv/main.go"],
+    "/bin/client": ["sh", "scenarios/servers/crashes/build.sh"],
+    "/bin/request": ["sh", "scripts/scoreboards/protocol/hashicorp/build.sh"],
+    "/bin/raft": ["sh", "scripts/scoreboards/protocol/build.sh"],
 }
 # Maps the path of an executable that `install` compiles to its source file and libraries.
-DRIVERS = {"/opt/libraft-store": [str(SCENARIOS / "servers/unseen/libraft_store.c"), "-lraft", "-luv"]}
+DRIVERS = {"/opt/libraft-store": [str(ROOT / "scripts/scoreboards/unseen/libraft_store.c"), "-lraft", "-luv"]}
 
 
 class Expectation(NamedTuple):
@@ -103,7 +105,7 @@ def install_commands(files):
         libraries = {package for package in packages if package.startswith("pypi:")}
         unstable = {package for package in packages if package.startswith("sid:")}
         if names := sorted(package.removeprefix("sid:") for package in unstable):
-            yield ["sh", str(SCENARIOS.parent / "scripts/unpack_debian.sh"), "sid", prefix, *names]
+            yield ["sh", str(ROOT / "scripts/unpack_debian.sh"), "sid", prefix, *names]
         if programs := sorted(packages - libraries - unstable):
             yield ["micromamba", "create", "-qy", "--channel", "conda-forge", "--prefix", prefix, *programs]
         if names := sorted(library.removeprefix("pypi:") for library in libraries):
@@ -129,10 +131,11 @@ def install(files, options):
 
 
 def run_scenarios(command, files, root):
-    """Runs scenarios in `root`, which is scenarios/ or a copy of it. Yields (file, summary) for each run."""
+    """Runs scenarios in `root`, which is the repository or a copy. Yields (file, summary) for each run."""
     batches = collections.defaultdict(dict)
     for file in files:
-        argument = file.relative_to(SCENARIOS) if file.is_relative_to(SCENARIOS) else file
+        is_included = any(file.is_relative_to(ROOT / directory) for directory in DIRECTORIES)
+        argument = file.relative_to(ROOT) if is_included else file
         batches[expectation(file).seeds][str(argument)] = file
     for seeds, batch in batches.items():
         options = ["--format", "json", "--quiet", "--artifacts", "none", "--no-diagnosis"]
@@ -160,7 +163,8 @@ def run_perturbed(program, files, number):
     with tempfile.TemporaryDirectory() as scratch:
         root = f"{scratch}/another directory {number}"
         program = shutil.copy(program, scratch)
-        subprocess.run(["cp", "-r", SCENARIOS, root], check=True)
+        os.mkdir(root)
+        subprocess.run(["cp", "-r", "--parents", *DIRECTORIES, root], cwd=ROOT, check=True)
         subprocess.run(["chmod", "-R", "a+rX", scratch], check=True)
         subprocess.run(["fallocate", "-l", f"{number * 64}M", f"{scratch}/filler"], check=True)
         evict_page_cache()
@@ -195,14 +199,12 @@ def find_problem(expected, runs, repeat, exact):
 def check(files, options):
     for executable, command in BUILDS.items():
         if any(executable in str(documents(file)) for file in files):
-            subprocess.run(command, cwd=SCENARIOS / "servers", check=True)
+            subprocess.run(command, cwd=ROOT, check=True)
     program = os.path.abspath(shutil.which(options.program) or options.program)
     runs = {file: [] for file in files}
     for number in range(1, options.repeat + 1):
         print(f"round {number} of {options.repeat}", flush=True)
-        results = (
-            run_scenarios([program], files, SCENARIOS) if number % 2 else run_perturbed(program, files, number)
-        )
+        results = run_scenarios([program], files, ROOT) if number % 2 else run_perturbed(program, files, number)
         for file, run in results:
             runs[file].append(run)
     failed = 0

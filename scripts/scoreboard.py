@@ -25,7 +25,7 @@ from typing import NamedTuple
 import scenarios
 from ruamel.yaml import YAML
 
-SERVERS = scenarios.SCENARIOS / "servers"
+INPUTS = scenarios.ROOT / "scripts/scoreboards"
 SERVER = "cluster.server"
 ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redis/redis"
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
@@ -62,7 +62,7 @@ class Bug(NamedTuple):
         """The regular expression that recognizes this bug."""
         if self.pattern:
             return self.pattern
-        expected = scenarios.expectation(SERVERS / f"bugs/{self.name}.yaml")
+        expected = scenarios.expectation(INPUTS / f"bugs/{self.name}.yaml")
         name = "linearizability violated" if expected.violation == "linearizable" else expected.violation
         assert name, f"{self.name} needs a pattern or a named violation"
         return re.escape(expected.message or name)
@@ -142,7 +142,7 @@ KNOWN_SYSTEMS = [
     ),
     System(
         "redis-sentinel",
-        ("redis-steady",),
+        ("../../scenarios/servers/redis-steady",),
         [
             Bug("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis"),
         ],
@@ -261,7 +261,7 @@ CONSUL = System(
 
 
 def catalog(directory):
-    return YAML(typ="safe").load(SERVERS / directory / "bugs.yaml")
+    return YAML(typ="safe").load(INPUTS / directory / "bugs.yaml")
 
 
 def planted_systems():
@@ -313,7 +313,7 @@ BOARDS = {
 
 
 def command(verb, scenario, *settings):
-    return [arguments.faultline, verb, SERVERS / f"{scenario}.yaml", *(f"--set={each}" for each in settings)]
+    return [arguments.faultline, verb, INPUTS / f"{scenario}.yaml", *(f"--set={each}" for each in settings)]
 
 
 def run(bug, *settings):
@@ -461,7 +461,7 @@ def measure(system, mode):
     """Extends the hunts until the median time is known for each bug, and returns their results."""
     # Without this check, PATH would fall back to Debian's version, which does not have the bugs.
     for directory in re.findall(r"/opt/[^/]+", " ".join(system.hunt)):
-        assert os.path.isdir(directory), f"{directory} is missing; install scenarios/servers/bugs/*.yaml"
+        assert os.path.isdir(directory), f"{directory} is missing; install scripts/scoreboards/bugs/*.yaml"
     bugs = [bug for bug in system.bugs if bug.points]
     # Several hunts advance in turn, so that the slowest can stop early.
     seconds = 60 if arguments.hunts > 1 else arguments.seconds

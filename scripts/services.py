@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints the tables in results/services.md.
 
-`install` installs the libraries of scenarios/services in /opt/services, and needs root. `scenarios` checks that each
+`install` installs the libraries of scripts/scoreboards/services in /opt/services, and needs root. `scenarios` checks that each
 baseline run passes, that a written fault shows the bug, and that the fix passes that fault. `hunts` runs one blind
 hunt for each bug. All accept names of bugs or sets, and default to all.
 """
@@ -21,7 +21,7 @@ from typing import NamedTuple
 import scenarios
 import scoreboard
 
-SERVICES = scenarios.SCENARIOS / "services"
+SERVICES = scoreboard.INPUTS / "services"
 PREFIX = pathlib.Path("/opt/services")
 # The interpreter that the nodes use.
 PYTHON = "/usr/bin/python3"

@@ -2,7 +2,7 @@
 """Turns mutant failures into regression scenarios, and measures how well they shrink.
 
     keep ID SCENARIO SEED   shrinks the failure with pinned random choices, extends the run until the unmodified
-                            build passes, and writes scenarios/regressions/ID-CHECKER-NUMBER.yaml
+                            build passes, and writes Tests/Regressions/ID-CHECKER-NUMBER.yaml
     measure                 shrinks the original failure of every regression again, and prints results/shrink.md
 
 Both use the executable of `scripts/mutants.py build`.
@@ -26,7 +26,7 @@ SIZE = re.compile(r"([\d,]+) faults?, ([\d,]+) operations?, ([\d,]+) nodes? and 
 
 
 def hunts():
-    paths = sorted(glob.glob(f"{ROOT}/scenarios/hunt/*.yaml"))
+    paths = sorted(glob.glob(f"{ROOT}/Tests/Scenarios/hunt/*.yaml"))
     return {re.search(r"^name: (.*)$", open(path).read(), re.M)[1]: path for path in paths}
 
 
@@ -147,7 +147,7 @@ The median time was {statistics.median(times):.1f} s.
 
     scripts/shrink_mutants.py measure > results/shrink.md
 
-The scenarios in `scenarios/regressions` come from failures that hunts found in
+The scenarios in `Tests/Regressions` come from failures that hunts found in
 [mutants](mutants.md). The script shrinks each original failure again with
 `faultline shrink --pin --for {BUDGET}s`, using {os.cpu_count()} cores in parallel.
 

@@ -25,7 +25,7 @@ LANES = 168
 def run(out, scenario, *arguments):
     """Runs a scenario and returns its output directory, regardless of the verdict."""
     done = subprocess.run(
-        [FAULTLINE, "run", str(ROOT / "scenarios" / scenario), "--out", str(out), "--quiet", *arguments], cwd=ROOT
+        [FAULTLINE, "run", str(ROOT / scenario), "--out", str(out), "--quiet", *arguments], cwd=ROOT
     )
     assert done.returncode in (0, 1, 2)
     return next(directory for directory in pathlib.Path(out).glob("*/*") if (directory / "report.html").exists())
@@ -33,25 +33,25 @@ def run(out, scenario, *arguments):
 
 @pytest.fixture(scope="session")
 def crash(tmp_path_factory):
-    return run(tmp_path_factory.mktemp("crash"), "raft/leader-crash.yaml")
+    return run(tmp_path_factory.mktemp("crash"), "scenarios/raft/leader-crash.yaml")
 
 
 @pytest.fixture(scope="session")
 def missed(tmp_path_factory):
     """A run that violates an expectation."""
     wish = "expect=[{measure: leader_changes, at_most: 0}, {measure: availability, at_least: 99%}]"
-    return run(tmp_path_factory.mktemp("missed"), "raft/nemesis.yaml", "--set", wish)
+    return run(tmp_path_factory.mktemp("missed"), "scenarios/raft/nemesis.yaml", "--set", wish)
 
 
 @pytest.fixture(scope="session")
 def mesh(tmp_path_factory):
-    return run(tmp_path_factory.mktemp("mesh"), "mesh/heal-crash.yaml")
+    return run(tmp_path_factory.mktemp("mesh"), "scenarios/mesh/heal-crash.yaml")
 
 
 @pytest.fixture(scope="session")
 def disorder(tmp_path_factory):
     """A run whose history is not linearizable."""
-    directory = run(tmp_path_factory.mktemp("disorder"), "raft/leader-crash.yaml")
+    directory = run(tmp_path_factory.mktemp("disorder"), "scenarios/raft/leader-crash.yaml")
     calls = {}
     for line in open(directory / "history.jsonl"):
         event = json.loads(line)
@@ -295,7 +295,9 @@ def test_log_entries_and_operations_show_their_paths(browser, crash):
 def test_a_message_in_flight_at_the_end_of_the_run_has_a_stub(browser, tmp_path_factory):
     busy = ["network.latency={constant: 1ms}", "workload.rate=380/s", "workload.stop=20s"]
     directory = run(
-        tmp_path_factory.mktemp("busy"), "raft/leader-crash.yaml", *(f"--set={setting}" for setting in busy)
+        tmp_path_factory.mktemp("busy"),
+        "scenarios/raft/leader-crash.yaml",
+        *(f"--set={setting}" for setting in busy),
     )
     with Page(browser, directory) as page:
         page.tab.click("[data-do=all][data-of=spacetime]")
@@ -345,7 +347,12 @@ def test_a_failed_run_shows_the_violated_check_and_the_reason(browser, missed):
 
 def test_lanes_show_clock_skew_and_unsynced_writes(browser, tmp_path_factory):
     directory = run(
-        tmp_path_factory.mktemp("clocks"), "hunt/clocks.yaml", "--seed", "3", "--set", "workload.rate=20/s"
+        tmp_path_factory.mktemp("clocks"),
+        "Tests/Scenarios/hunt/clocks.yaml",
+        "--seed",
+        "3",
+        "--set",
+        "workload.rate=20/s",
     )
     with Page(browser, directory) as page:
         titles = page.tab.locator("#timeline .clock title").all_text_contents()
@@ -370,7 +377,7 @@ def test_a_mesh_shows_its_incidents(browser, mesh):
 
 
 def test_a_healing_cluster_shows_its_members_and_incidents(browser, tmp_path):
-    with Page(browser, run(tmp_path, "healing/members-die.yaml")) as page:
+    with Page(browser, run(tmp_path, "scenarios/healing/members-die.yaml")) as page:
         assert page.tab.locator("#timeline .incident-name").all_text_contents() == [
             f"n{n}: member down → replaced by n{n + 3}" for n in (1, 2, 3)
         ]
@@ -385,14 +392,14 @@ def test_a_healing_cluster_shows_its_members_and_incidents(browser, tmp_path):
 def test_a_mesh_shows_its_coordinators_and_a_revoked_node(browser, tmp_path):
     settings = ["duration=20s", "identity={}", "faults=[{at: 5s, revoke: {nodes: n8}}]", "expect=[safety]"]
     options = [word for setting in settings for word in ("--set", setting)]
-    with Page(browser, run(tmp_path, "mesh/heal-crash.yaml", *options)) as page:
+    with Page(browser, run(tmp_path, "scenarios/mesh/heal-crash.yaml", *options)) as page:
         assert page.tab.locator("#topology .lane.revoked title").text_content().startswith("n8: revoked")
         assert page.tab.locator("#topology .lane.coordinator").count() >= 3
         assert page.tab.locator("#topology .lane.leading").count() == 1
 
 
 def test_a_mesh_shows_its_topology_with_a_node_out_of_service(browser, tmp_path):
-    with Page(browser, run(tmp_path, "mesh/heal-noisy-neighbour.yaml")) as page:
+    with Page(browser, run(tmp_path, "scenarios/mesh/heal-noisy-neighbour.yaml")) as page:
         assert page.tab.locator("#topology circle").count() == 12
         assert page.tab.locator("#topology path").count() == 17
         assert page.tab.locator("#topology .lane.idle title").text_content().startswith("n6: out of service")

@@ -143,7 +143,9 @@ def test_invalid_settings(make, settings, error):
 
 
 def run(name, out, *options):
-    done = command("run", f"scenarios/live/healing/{name}.yaml", "--tls", "--out", out, "--format=json", *options)
+    done = command(
+        "run", f"Tests/Scenarios/live/healing/{name}.yaml", "--tls", "--out", out, "--format=json", *options
+    )
     assert done.stdout, done.stderr
     return done.returncode, json.loads(done.stdout)
 

@@ -416,10 +416,15 @@ def test_live_nodes_follow_svid_rotation_and_close_connections_on_expiry(serve, 
     assert cluster.kv("get", "a", timeout="5s").returncode == 77
 
 
-@pytest.mark.parametrize("scenario", sorted(file.stem for file in (ROOT / "scenarios/identity").glob("*.yaml")))
+IDENTITY_SCENARIOS = sorted(
+    [*ROOT.glob("scenarios/identity/*.yaml"), *ROOT.glob("Tests/Scenarios/identity/*.yaml")]
+)
+
+
+@pytest.mark.parametrize("scenario", IDENTITY_SCENARIOS, ids=lambda path: path.stem)
 def test_real_and_symbolic_certificates_give_the_same_digest(scenario):
     """The digest covers every authentication decision and its reason, so both certificate models must agree."""
-    words = ["run", f"scenarios/identity/{scenario}.yaml", "--format", "json", "--artifacts", "none", "--quiet"]
+    words = ["run", scenario, "--format", "json", "--artifacts", "none", "--quiet"]
     symbolic, real = (
         json.loads(done.stdout)
         for done in [command(*words, program=FAULTLINE), command("sim", *words, "--set", "identity.fidelity=x509")]

@@ -86,13 +86,13 @@ def receiver(request):
 
 def test_exported_telemetry_matches_the_run_artifacts(receiver, tmp_path):
     for scenario, more in (
-        ("raft/leader-crash", "histograms: exponential, trace_state: a=1"),
-        ("field/failing/leader-answers-by-itself", "tail: {}"),
+        ("scenarios/raft/leader-crash", "histograms: exponential, trace_state: a=1"),
+        ("scenarios/failing/leader-answers-by-itself", "tail: {}"),
     ):
-        rate = ["--set=workload.rate=2/s"] * scenario.startswith("raft")
+        rate = ["--set=workload.rate=2/s"] * scenario.startswith("scenarios/raft")
         command(
             "run",
-            f"scenarios/{scenario}.yaml",
+            f"{scenario}.yaml",
             "--out",
             tmp_path,
             f"--set=telemetry={{interval: 5s, {more}}}",

@@ -31,7 +31,7 @@ def run(out, scenario, *settings, env={}):
     options = [word for setting in settings for word in ("--set", setting)]
     done = faultline(
         "run",
-        f"scenarios/{scenario}.yaml",
+        f"{scenario}.yaml",
         "--out",
         out,
         "--no-report",
@@ -61,10 +61,15 @@ def spans(directory):
 def runs(tmp_path_factory):
     """Runs that together have every span and every metric, and fire every included alert."""
     out = tmp_path_factory.mktemp("runs")
-    raft = ["nemesis", "replace-a-node", "snapshot-to-a-slow-follower", "dialling-again", "slow-disk-on-the-leader"]
+    examples = ["nemesis", "replace-a-node", "snapshot-to-a-slow-follower", "dialling-again"]
+    raft = [f"scenarios/raft/{name}" for name in examples] + ["Tests/Scenarios/raft/slow-disk-on-the-leader"]
     mesh = ["heal-hang", "heal-leak", "heal-lossy-link", "heal-lossy-node", "heal-registry-loss", "partition"]
     mesh += ["heal-upstream", "heal-cache", "heal-scale"]
-    others = ["field/failing/leader-answers-by-itself", "crdt/partition-and-heal", "identity/foreign-authority"]
+    others = [
+        "scenarios/failing/leader-answers-by-itself",
+        "scenarios/crdt/partition-and-heal",
+        "Tests/Scenarios/identity/foreign-authority",
+    ]
     few = "telemetry={interval: 5s, sampler: {parent_based: {root: {by_name: {mape_k.incident: always_on, others: {ratio: 1%}}}}}}"
     late, overload = "{at: 10s, for: 8s, pause: all}", "{at: 30s, for: 60s, load: {nodes: all, cpu: 95%, of: host}}"
     naive = "cluster.raft.healing.policy={command: [python3, Tests/Policies/gaming.py, first_remedy]}"
@@ -74,9 +79,9 @@ def runs(tmp_path_factory):
         "{at: 20s, crash: [n2, n3]}]"
     )
     return (
-        [run(out, f"raft/{name}", "workload.rate=30/s") for name in raft]
-        + [run(out, f"mesh/{name}", few) for name in mesh]
-        + [run(out, "mesh/heal-hang", few, f"faults=[{late}, {overload}]")]
-        + [run(out, "healing/members-die", "workload.rate=30/s", naive, hopeless)]
+        [run(out, name, "workload.rate=30/s") for name in raft]
+        + [run(out, f"Tests/Scenarios/mesh/{name}", few) for name in mesh]
+        + [run(out, "Tests/Scenarios/mesh/heal-hang", few, f"faults=[{late}, {overload}]")]
+        + [run(out, "scenarios/healing/members-die", "workload.rate=30/s", naive, hopeless)]
         + [run(out, name) for name in others]
     )

@@ -133,7 +133,7 @@ def test_feedback_counts_each_failed_request_during_the_run(scenario):
 def test_the_incident_script_needs_a_failing_naive_loop_and_a_passing_default(tmp_path, old, new, message):
     changed = tmp_path / "incident.yaml"
     changed.write_text(
-        (ROOT / "scenarios/healing/incidents/slow-leader-network.yaml").read_text().replace(old, new)
+        (ROOT / "scripts/scoreboards/incidents/slow-leader-network.yaml").read_text().replace(old, new)
     )
     command = [ROOT / "scripts/healing_incidents.py", FAULTLINE, changed, "--seeds", "1"]
     done = subprocess.run(command, capture_output=True, text=True)

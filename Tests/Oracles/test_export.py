@@ -67,12 +67,12 @@ def stored(directory, path):
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory):
     telemetry = "telemetry={histograms: exponential, trace_state: a=1, baggage: {odd: 'timeUnixNano\":\"1'}}"
-    return run(tmp_path_factory.mktemp("run"), "raft/leader-crash", "workload.rate=10/s", telemetry)
+    return run(tmp_path_factory.mktemp("run"), "scenarios/raft/leader-crash", "workload.rate=10/s", telemetry)
 
 
 @pytest.mark.parametrize("compression", ["gzip", "none"])
 def test_exported_telemetry_matches_the_run_artifacts(receiver, directory, tmp_path, compression):
-    directories = [directory, run(tmp_path, "field/failing/leader-answers-by-itself", "telemetry.tail={}")]
+    directories = [directory, run(tmp_path, "scenarios/failing/leader-answers-by-itself", "telemetry.tail={}")]
     token = secrets.token_hex()
     variables = {"OTEL_EXPORTER_OTLP_HEADERS": f"authorization=Bearer%20{token}"}
     done = receiver.export(

@@ -59,7 +59,16 @@ def test_the_documented_planner_heals_the_documented_scenario(tmp_path):
 
 def test_the_default_policy_does_no_harm_where_a_naive_policy_does(tmp_path):
     policies = ("--command", NAIVE, "--policy", "guarded")
-    done = faultline("score", "scenarios/mesh/suite", *policies, "--seeds", "1..1", "--out", tmp_path)
+    done = faultline(
+        "score",
+        "scenarios/mesh/suite",
+        "Tests/Scenarios/mesh/suite",
+        *policies,
+        "--seeds",
+        "1..1",
+        "--out",
+        tmp_path,
+    )
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(tmp_path / "runs.csv").pivot(index="scenario", columns="policy", values="utility")
     assert len(utility) == 14 and (utility["guarded"] >= utility["none"] - 1).all()
@@ -79,7 +88,9 @@ def test_following_the_playbook_earns_no_points_in_a_cluster(tmp_path):
 
 def summary(scenario, *settings):
     options = [word for setting in settings for word in ("--set", setting)]
-    done = faultline("run", f"scenarios/mesh/{scenario}.yaml", "--artifacts", "none", "--format", "json", *options)
+    done = faultline(
+        "run", f"Tests/Scenarios/mesh/{scenario}.yaml", "--artifacts", "none", "--format", "json", *options
+    )
     assert done.stdout, done.stderr
     return json.loads(done.stdout)
 

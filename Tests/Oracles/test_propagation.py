@@ -210,7 +210,13 @@ def test_the_sdk_accepts_some_headers_that_the_specifications_call_malformed(nam
 
 
 @pytest.mark.parametrize(
-    "scenario", ["raft/replace-a-node", "raft/snapshot-to-a-slow-follower", "mesh/heal-crash", "crdt/restarts"]
+    "scenario",
+    [
+        "scenarios/raft/replace-a-node",
+        "scenarios/raft/snapshot-to-a-slow-follower",
+        "scenarios/mesh/heal-crash",
+        "Tests/Scenarios/crdt/restarts",
+    ],
 )
 def test_the_ratio_sampler_keeps_the_same_traces(tmp_path, scenario):
     variables = {"OTEL_TRACES_SAMPLER": "parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG": "0.25"}

@@ -86,7 +86,7 @@ with provider.get_tracer("test").start_as_current_span("compaction", attributes=
 
 
 def test_server_spans_are_children_of_the_operation_and_promtool_reads_the_metrics(tmp_path):
-    directory = run(tmp_path, "servers/operations/shop")
+    directory = run(tmp_path, "scenarios/servers/operations/shop")
     by_id = {span["spanId"]: span for span in spans(directory)}
     assert {by_id[span["parentSpanId"]]["name"] for span in by_id.values() if span["name"] == "insert"} == {"put"}
     tool("promtool", "tsdb", "create-blocks-from", "openmetrics", directory / "metrics.om", tmp_path / "data")

@@ -95,7 +95,8 @@ def real_cluster(cell):
     ]
     server = cluster["server"]
     if cell.client == "mariadb":
-        # Without a binary log, it exposes unsynced commits (scenarios/servers/findings/mariadb-read-before-sync.yaml).
+        # Without a binary log, it exposes unsynced commits. See
+        # scripts/scoreboards/findings/mariadb-read-before-sync.yaml.
         server["command"] += " --log-bin --sync-binlog=1"
     server["command"] = (
         f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"

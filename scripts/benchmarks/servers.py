@@ -80,10 +80,15 @@ def export_scenarios(commit, directory):
     directory.mkdir(mode=0o755)
     archive = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=archive, cwd=directory, check=True)
-    for script in directory.glob("scenarios/servers/*/build.sh"):
+    servers, scoreboards = directory / "scenarios/servers", directory / "scripts/scoreboards"
+    # The older commits have the scoreboards among the servers, and the same paths must work in all of them.
+    if commit == "HEAD":
+        for name in "hunts", "protocol":
+            (servers / name).symlink_to(scoreboards / name)
+    for script in servers.glob("*/build.sh"):
         if script.parent.name in ("crashes", "protocol"):
             subprocess.run(["sh", script], check=True)
-    return directory / "scenarios/servers"
+    return servers
 
 
 def sweep(program, directory, row):

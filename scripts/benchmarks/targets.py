@@ -36,7 +36,7 @@ ROWS = {
     "simulation/idle": ("simulation", "idle: speedup over the fixture", "at least", 4),
     "commits/one-in-flight": ("simulation", "one command in flight: speedup over the fixture", "at least", 2),
     "commits/64-in-flight": ("simulation", "64 in flight: speedup over the fixture", "at least", 20),
-    "hunt": ("scenarios", f"`scenarios/hunt`: speedup over {OLD}", "at least", 2),
+    "hunt": ("scenarios", f"the Raft hunts: speedup over {OLD}", "at least", 2),
     "mesh/event-10000": (
         "simulation",
         "cost per event in a healing mesh: 10,000 nodes relative to 100",
@@ -44,7 +44,7 @@ ROWS = {
         2,
     ),
     "mesh": ("scenarios", f"a healing mesh of 1,000 nodes: speedup over {OLD}", "at least", 2),
-    "crdt": ("scenarios", f"`scenarios/crdt`: speedup over {OLD}", "at least", 2.5),
+    "crdt": ("scenarios", f"the CRDT scenarios: speedup over {OLD}", "at least", 2.5),
     "scenarios/grid": ("simulation", "CPU seconds for reading 900 faults at 1,000 points", "at most", 1),
     "build": ("build", f"the first release build: speedup over {OLD}", "at least", 2),
     "tests": ("build", f"`./faultline test` after that: speedup over {OLD}", "at least", 2),
@@ -95,7 +95,9 @@ def clone(out):
             output("git", "clone", "--quiet", "--no-checkout", ROOT, name, directory=out)
             output("git", "checkout", "--quiet", "--detach", commit, directory=out / name)
     # Commits that change only documentation do not invalidate the cached results.
-    measured = [f"HEAD:{path}" for path in ["Package.swift", "Sources", "Tests", "scenarios", "faultline"]]
+    measured = [
+        f"HEAD:{path}" for path in ["Package.swift", "Sources", "Tests", "scenarios", "scripts/lab", "faultline"]
+    ]
     if output("git", "rev-parse", *measured, directory=out / "new") != output(
         "git", "rev-parse", *measured, directory=ROOT
     ):

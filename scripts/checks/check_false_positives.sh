@@ -5,7 +5,7 @@
 set -euo pipefail
 program=$1 seconds=$2 out=$3 status=0
 root=$(dirname "$0")/../..
-servers=$root/scenarios/servers
+servers=$root/scenarios/servers hunts=$root/scripts/scoreboards/hunts
 sh "$servers/crashes/build.sh"
 
 # hunt NAME SHARE SCENARIO OPTION...: SHARE is in thousandths of the total time.
@@ -20,9 +20,9 @@ hunt() {
 variable=cluster.server.environment
 hunt raft 100 "$root/Tests/Mutants/hunt.yaml"
 # Many short hunts with different settings expose more false positives than a few long ones.
-for path in "$root"/scenarios/{raft,gossip,crdt,mesh,hunt,hunt-mesh,hunt-identity,identity,field,regressions}/*.yaml; do
-  name=${path#"$root"/scenarios/}
-  name=${name%.yaml}
+for path in "$root"/{scenarios,Tests/Scenarios}/{raft,crdt,mesh,identity}/*.yaml "$root"/{scenarios/gossip,Tests/Regressions}/*.yaml \
+  "$root"/Tests/Scenarios/{hunt,hunt-mesh,hunt-identity,field}/*.yaml; do
+  name=$(basename "$(dirname "$path")")/$(basename "$path" .yaml)
   # Age-based tombstone collection is known to be unsafe during a long partition.
   [ "$name" = crdt/collection-by-age ] || hunt "${name/\//-}" 2 "$path"
 done
@@ -31,12 +31,12 @@ for number in {1..100}; do
   python3 "$root/Tests/Oracles/random_scenario.py" "${SEED-1}-$number" >"$path"
   hunt "random-$number" 3 "$path"
 done
-hunt sqlite 40 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
+hunt sqlite 40 "$hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
 for defect in $("$servers/crashes/bin/store" | cut -d ' ' -f 1); do
   hunt "$defect" 15 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
 for defect in file recovery line function; do
-  hunt "$defect" 10 "$servers/hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
+  hunt "$defect" 10 "$hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
 python3 - "$out"/*/ <<'PY'
 import collections, json, sys

@@ -10,7 +10,7 @@ struct DeterminismTests {
   private let golden: [String: String]
 
   init() throws {
-    let data = try Data(contentsOf: URL(fileURLWithPath: "\(Repository.root)/scenarios/golden.json"))
+    let data = try Data(contentsOf: URL(fileURLWithPath: "\(Repository.root)/Tests/Scenarios/golden.json"))
     golden = try JSONDecoder().decode([String: String].self, from: data)
   }
 
@@ -41,7 +41,7 @@ struct DeterminismTests {
 
   @Test(
     "Encoding messages for the wire does not change a run's digest",
-    arguments: ["raft/nemesis.yaml", "gossip/spread.yaml"])
+    arguments: ["scenarios/raft/nemesis.yaml", "scenarios/gossip/spread.yaml"])
   func codec(path: String) throws {
     let typed = try Run(Repository.read(path, ("network.codec", "typed")), telemetry: .off).perform()
     let wire = try Run(Repository.read(path, ("network.codec", "wire")), telemetry: .off).perform()
@@ -50,7 +50,7 @@ struct DeterminismTests {
 
   @Test("Different seeds give different runs", .slow)
   func seeds() throws {
-    let scenario = try Repository.read("raft/leader-crash.yaml")
+    let scenario = try Repository.read("scenarios/raft/leader-crash.yaml")
     let digests = try (1...20).map { try Run(scenario, seed: $0, telemetry: .off).perform().digest }
     #expect(Set(digests).count == 20)
   }
@@ -63,7 +63,7 @@ struct DeterminismTests {
 
   @Test("Two runs with the same seed produce the same recording")
   func recording() throws {
-    let scenario = try Repository.read("raft/majority-minority.yaml")
+    let scenario = try Repository.read("Tests/Scenarios/raft/majority-minority.yaml")
     let runs = try (0..<2).map { _ in try Run(scenario).perform() }
     #expect(runs[0] == runs[1])
     #expect(!runs[0].recording.traces.spans.isEmpty)

@@ -10,7 +10,7 @@ import Testing
 struct ForkTests {
   /// A cluster with clients, crashes, partitions and datagrams.
   static func busy(seed: UInt64, spans: Bool = false) throws -> Simulation<RaftKV, RaftObserver> {
-    let scenario = try Repository.read("raft/nemesis.yaml")
+    let scenario = try Repository.read("scenarios/raft/nemesis.yaml")
     let plan = spans ? TelemetryPlan(scenario) : .off
     guard let raft = scenario.cluster.raft else { throw CancellationError() }
     return raft.simulation(of: scenario, seed: seed, plan)

@@ -109,7 +109,7 @@ struct GroupExpectationTests {
 
   @Test("A crash loop is detected even if each process lives for only one cycle")
   func shortLivedProcesses() throws {
-    var scenario = try Repository.read("healing/incidents/crash-loop.yaml")
+    var scenario = try Repository.read("scripts/scoreboards/incidents/crash-loop.yaml")
     scenario.seed = 4
     #expect(Self.value(.replacements, try Self.run(scenario)) == 1)
   }

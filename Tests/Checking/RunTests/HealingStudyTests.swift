@@ -264,7 +264,7 @@ struct HealingStudyTests {
     "A mesh with healing recovers from a crash without wrong actions or false alarms", .slow,
     arguments: [1, 3] as [UInt64])
   func heals(seed: UInt64) throws {
-    let result = try Run(Repository.read("mesh/heal-crash.yaml"), seed: seed, telemetry: .off).perform()
+    let result = try Run(Repository.read("scenarios/mesh/heal-crash.yaml"), seed: seed, telemetry: .off).perform()
     #expect(result.verdict == .pass, "\(result.findings) \(result.violations)")
     func value(_ measure: Scenario.Measure) -> Double? {
       result.figures.first { $0.measure == measure }?.value(.max)
@@ -277,7 +277,7 @@ struct HealingStudyTests {
   @Test("A mesh without healing does not recover from a crash, and its heal rate is 0", .slow)
   func healsNothing() throws {
     let result = try Run(
-      Repository.read("mesh/heal-crash.yaml", ("cluster.mesh.healing", "off")), telemetry: .off
+      Repository.read("scenarios/mesh/heal-crash.yaml", ("cluster.mesh.healing", "off")), telemetry: .off
     ).perform()
     #expect(result.findings.first { $0.name == "heals" }?.outcome == .violated)
     #expect(result.figures.first { $0.measure == .healRate }?.value(.max) == 0)

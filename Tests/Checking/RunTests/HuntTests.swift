@@ -38,10 +38,10 @@ struct HuntTests {
 
   @Test(
     "Every hunt enables all checks that its program supports",
-    arguments: Repository.paths.filter { $0.hasPrefix("hunt") })
+    arguments: Repository.paths.filter { $0.hasPrefix("Tests/Scenarios/hunt") })
   func complete(path: String) throws {
-    let text = try String(contentsOfFile: "\(Repository.root)/scenarios/\(path)", encoding: .utf8)
-    let checks = try #require(Self.checks[String(path.prefix { $0 != "/" })])
+    let text = try String(contentsOfFile: "\(Repository.root)/\(path)", encoding: .utf8)
+    let checks = try #require(Self.checks[String(path.split(separator: "/")[2])])
     #expect(checks.filter { !text.contains("\n  - \($0)") } == [])
   }
 }
@@ -59,7 +59,7 @@ struct HuntRunTests {
     "Each run can be written as a scenario, so that a finding can be shrunk and replayed", .slow,
     arguments: Repository.paths)
   func valid(path: String) throws {
-    let hunt = PlannedHunt(try ScenarioReader.read(path: "\(Repository.root)/scenarios/\(path)"))
+    let hunt = PlannedHunt(try ScenarioReader.read(path: "\(Repository.root)/\(path)"))
     #expect(hunt.points[0].lacksWorkload == (hunt.points[0].baseline.validated == nil))
     guard !hunt.points[0].lacksWorkload else { return }
     #expect(try (1...3).filter { try hunt.scenario($0).validated == nil } == [])

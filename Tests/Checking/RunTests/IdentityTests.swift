@@ -10,10 +10,12 @@ import Testing
 
 @Suite("Authenticated links")
 struct AuthenticatedLinkTests {
+  private let rootOverlap = "Tests/Scenarios/identity/root-overlap"
+
   private func run(_ name: String, _ first: (String, String), _ second: (String, String) = ("seed", "1")) throws
     -> RunResult
   {
-    try Run(Repository.read("identity/\(name).yaml", first, second), telemetry: .off).perform()
+    try Run(Repository.read("\(name).yaml", first, second), telemetry: .off).perform()
   }
 
   /// A verifier that ignores one rule.
@@ -46,12 +48,14 @@ struct AuthenticatedLinkTests {
   @Test(
     "A verifier that ignores a rule fails a scenario", .slow,
     arguments: [
-      (VerificationError.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
-      (.signature, "foreign-authority"),
-      (.unexpectedID, "stolen-key-elsewhere"), (.revoked, "revoked-leader"), (.revocationUnknown, "stolen-key"),
+      (VerificationError.Rule.expired, "Tests/Scenarios/identity/authority-cut-off"),
+      (.notYetValid, "Tests/Scenarios/identity/skew-at-expiry"),
+      (.signature, "Tests/Scenarios/identity/foreign-authority"),
+      (.unexpectedID, "Tests/Scenarios/identity/stolen-key-elsewhere"),
+      (.revoked, "scenarios/identity/revoked-leader"), (.revocationUnknown, "scenarios/identity/stolen-key"),
     ])
   func faultyVerifier(rule: VerificationError.Rule, name: String) throws {
-    var scenario = try Repository.read("identity/\(name).yaml")
+    var scenario = try Repository.read("\(name).yaml")
     scenario.identity = .init(
       FaultyVerifier(settings: try #require(scenario.identity?.settings as? IdentitySettings), ignored: rule))
     let result = try Run(scenario, telemetry: .off).perform()
@@ -69,7 +73,7 @@ struct AuthenticatedLinkTests {
       (.revocationUnknown, "crl"), (.revocationUnknown, "stapled"),
     ])
   func withdrawn(rule: VerificationError.Rule, hunt: String) throws {
-    var scenario = try Repository.read("hunt-identity/\(hunt).yaml")
+    var scenario = try Repository.read("Tests/Scenarios/hunt-identity/\(hunt).yaml")
     scenario.identity = .init(
       FaultyVerifier(settings: try #require(scenario.identity?.settings as? IdentitySettings), ignored: rule))
     #expect(
@@ -89,7 +93,7 @@ struct AuthenticatedLinkTests {
           "[{at: 1s, clock: {nodes: \(hosts), step: \(step)}}, {at: \(minute)m, for: 1799s, crash: [spire1, spire2, spire3]}]"
         let identity = "{backdate: 10m, jitter: 0%, renew_at: \(share)}"
         return sum
-          + (try run("root-overlap", ("faults", faults), ("identity", identity)).greatest("wrongly_refused"))
+          + (try run(rootOverlap, ("faults", faults), ("identity", identity)).greatest("wrongly_refused"))
       }
     }
     #expect(try rejected(renewingAt: "40%") == 0)
@@ -100,27 +104,34 @@ struct AuthenticatedLinkTests {
     "A node that missed a root rotation stays locked out if any part of the remediation is disabled", .slow,
     arguments: [("loop", "false"), ("rebootstrap", "false"), ("attestation", "join_token")])
   func remediation(key: String, value: String) throws {
-    #expect(try run("root-rotation-partitioned", ("identity.\(key)", value)).greatest("lockout_time") > 3_600e9)
+    #expect(
+      try run("Tests/Scenarios/identity/root-rotation-partitioned", ("identity.\(key)", value)).greatest(
+        "lockout_time") > 3_600e9)
   }
 
   @Test("Renewal time includes waiting for the renewal of the agent's own SVID", .slow)
   func waitingRenewal() throws {
-    #expect(try run("authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time") > 120e9)
+    #expect(
+      try run("scenarios/identity/authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time")
+        > 120e9)
   }
 
   @Test("Jitter prevents agents from renewing simultaneously", .slow)
   func jitter() throws {
     #expect(
-      try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m, jitter: 0%}")).greatest(
+      try run(
+        "Tests/Scenarios/identity/renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m, jitter: 0%}")
+      ).greatest(
         "renewal_peak") > 100)
     #expect(
-      try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m}")).greatest("renewal_peak") < 12)
+      try run("Tests/Scenarios/identity/renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m}")).greatest(
+        "renewal_peak") < 12)
   }
 
   @Test("A revocation that no server commits has no effect", .slow)
   func lostRevocation() throws {
     let faults = "[{at: 1m, for: 2m, crash: [spire1, spire2, spire3]}, {at: 2m, revoke: {nodes: n1}}]"
-    #expect(try run("root-overlap", ("faults", faults)).verdict == .inconclusive)
+    #expect(try run(rootOverlap, ("faults", faults)).verdict == .inconclusive)
   }
 
   @Test(
@@ -130,20 +141,20 @@ struct AuthenticatedLinkTests {
     let faults = "[{at: 1m, for: 5m, crash: [spire1, spire2, spire3]}, {at: 2m, restart: n1}]"
     #expect(
       try
-        (run("root-overlap", ("faults", faults), ("identity.store_svids", "\(stores)")).greatest("wrongly_refused")
+        (run(rootOverlap, ("faults", faults), ("identity.store_svids", "\(stores)")).greatest("wrongly_refused")
         == 0) == stores)
   }
 
   @Test("Agents back off if the servers reject newly issued SVIDs", .slow)
   func serversBeforeTheirRoot() throws {
     let result = try run(
-      "root-overlap", ("faults", "[{at: 1s, clock: {nodes: [spire1, spire2, spire3], step: -5m}}]"))
-    #expect(try result.events < run("root-overlap", ("faults", "[]")).events * 3 / 2)
+      rootOverlap, ("faults", "[{at: 1s, clock: {nodes: [spire1, spire2, spire3], step: -5m}}]"))
+    #expect(try result.events < run(rootOverlap, ("faults", "[]")).events * 3 / 2)
   }
 
   @Test("A stolen key that is never revoked is exposed until its SVID expires", .slow)
   func theft() throws {
-    let result = try run("root-overlap", ("faults", "[{at: 10m, for: 1h, impersonate: {nodes: n2, with: key}}]"))
+    let result = try run(rootOverlap, ("faults", "[{at: 10m, for: 1h, impersonate: {nodes: n2, with: key}}]"))
     #expect((2_980e9...3_001e9).contains(result.greatest("exposure_time")))
   }
 
@@ -155,21 +166,27 @@ struct AuthenticatedLinkTests {
     ])
   func wrongHost(fault: String) {
     let error = #expect(throws: (any Error).self) {
-      try Repository.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
+      try Repository.read("scenarios/identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
     }
     #expect(error.map { "\($0)" }?.contains("cannot target 'spire1'") == true)
   }
 
   @Test(
     "Wire encoding does not change the digest", .slow,
-    arguments: ["stolen-key", "revoked-leader", "root-rotation-partitioned"])
+    arguments: [
+      "scenarios/identity/stolen-key", "scenarios/identity/revoked-leader",
+      "Tests/Scenarios/identity/root-rotation-partitioned",
+    ])
   func wire(name: String) throws {
     #expect(try run(name, ("network.codec", "wire")).digest == run(name, ("seed", "1")).digest)
   }
 
   @Test(
     "Enabling `identity` without identity faults does not change a program's history", .slow,
-    arguments: ["raft/leader-crash", "crdt/restarts", "mesh/heal-crash", "gossip/spread"])
+    arguments: [
+      "scenarios/raft/leader-crash", "Tests/Scenarios/crdt/restarts", "scenarios/mesh/heal-crash",
+      "scenarios/gossip/spread",
+    ])
   func anyProgram(name: String) throws {
     let plain = try Run(Repository.read("\(name).yaml"), telemetry: .off).perform()
     let authenticated = try Run(Repository.read("\(name).yaml", ("identity", "{}")), telemetry: .off).perform()

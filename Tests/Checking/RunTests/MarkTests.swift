@@ -17,7 +17,7 @@ struct MarkTests {
   func order() throws {
     let raft = try VerdictTests.run(VerdictTests.text("[safety]"))
     #expect(raft.marks.map(\.name) == (RaftSettings.about.marks + Scenario.Mark.common).map(\.name))
-    let gossip = try Run(Repository.read("gossip/spread.yaml"), telemetry: .off).perform()
+    let gossip = try Run(Repository.read("scenarios/gossip/spread.yaml"), telemetry: .off).perform()
     let common = Scenario.Mark.common.map(\.name).filter { $0 != "overloaded" }
     #expect(gossip.marks.map(\.name) == common && common.contains("message_lost"))
   }
@@ -56,7 +56,7 @@ struct MarkTests {
 
   @Test("Disk damage and repairs are counted in a cluster with faulty disks")
   func damage() throws {
-    let result = try Run(Repository.read("raft/damaged-disks.yaml"), seed: 8, telemetry: .off).perform()
+    let result = try Run(Repository.read("scenarios/raft/damaged-disks.yaml"), seed: 8, telemetry: .off).perform()
     for mark in ["damage_found", "repair_finished", "torn_record", "sync_lost", "write_misdirected", "disk_wiped"] {
       #expect(try #require(count(result, mark)) > 0, "\(mark)")
     }
@@ -84,13 +84,14 @@ struct MarkTests {
 
   @Test("Duplicate requests, rejections by an overloaded leader and expired leases are counted", .slow)
   func clients() throws {
-    let retried = try Run(Repository.read("raft/retrying-clients.yaml"), telemetry: .off).perform()
+    let retried = try Run(Repository.read("Tests/Scenarios/raft/retrying-clients.yaml"), telemetry: .off).perform()
     #expect(try #require(count(retried, "duplicate_request")) > 0)
-    let busy = try Run(Repository.read("raft/overload.yaml"), telemetry: .off).perform()
+    let busy = try Run(Repository.read("Tests/Scenarios/raft/overload.yaml"), telemetry: .off).perform()
     let rejected = busy.recording.history.count { $0.kind == .outcome(.fail) }
     let overloads = try #require(count(busy, "overloaded"))
     #expect(overloads > 0 && overloads <= UInt64(rejected))
-    let leases = try Run(Repository.read("raft/reads-of-every-kind.yaml"), telemetry: .off).perform()
+    let leases = try Run(Repository.read("Tests/Scenarios/raft/reads-of-every-kind.yaml"), telemetry: .off)
+      .perform()
     #expect(try #require(count(leases, "lease_expired")) > 0)
   }
 }

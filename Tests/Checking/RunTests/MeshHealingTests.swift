@@ -18,7 +18,7 @@ struct MeshHealingTests {
 
   @Test("A leaving node hands over its keys, even if the control loops apply no remediation", .slow)
   func leave() throws {
-    let value = try run(Repository.read("mesh/churn.yaml", ("cluster.mesh.healing.policy", "none")))
+    let value = try run(Repository.read("scenarios/mesh/churn.yaml", ("cluster.mesh.healing.policy", "none")))
     #expect(value(.availability) > 95 && value(.remedies) == 0)
   }
 
@@ -26,7 +26,8 @@ struct MeshHealingTests {
   func upstream() throws {
     let value = try run(
       Repository.read(
-        "mesh/heal-name-service.yaml", ("cluster.mesh.healing", "off"), ("cluster.mesh.dependencies.ttl", "1ms"),
+        "Tests/Scenarios/mesh/heal-name-service.yaml", ("cluster.mesh.healing", "off"),
+        ("cluster.mesh.dependencies.ttl", "1ms"),
         ("faults", "[{at: 0s, crash: n11}]")))
     // For 80 % of the run, half of the calls fail, as do the requests for n11's keys.
     #expect((52...59).contains(value(.availability)))
@@ -36,7 +37,7 @@ struct MeshHealingTests {
   func degraded() throws {
     let value = try run(
       Repository.read(
-        "mesh/heal-upstream.yaml", ("cluster.mesh.dependencies", "{upstream: [n12], log: true}"),
+        "Tests/Scenarios/mesh/heal-upstream.yaml", ("cluster.mesh.dependencies", "{upstream: [n12], log: true}"),
         (
           "faults",
           "[{at: 5s, crash: n12}, {at: 5s, disk: {nodes: [n4, n5, n6, n7, n8, n9, n10, n11], stall: true}}]"
@@ -66,7 +67,7 @@ struct MeshHealingTests {
 
   @Test("In the interval experiment, blocked members raise nearly all false positives, as in the paper", .slow)
   func falsePositivesAtHealthyMembers() throws {
-    let value = try run(Repository.read("papers/lifeguard.yaml"))
+    let value = try run(Repository.read("scenarios/papers/lifeguard.yaml"))
     #expect(value(.falseDeathsOfHealthy) > 50 && value(.falseDeathsAtHealthy) < value(.falseDeathsOfHealthy) / 100)
   }
 
@@ -74,15 +75,16 @@ struct MeshHealingTests {
   func badCaller() throws {
     let fault = "[{at: 15s, for: 95s, link: {from: n4, to: all, kinds: [Ask], drop: 100%}}]"
     let scenario = try Repository.read(
-      "mesh/heal-gray-failure.yaml", ("faults", fault), ("cluster.mesh.topology", "full"))
+      "Tests/Scenarios/mesh/heal-gray-failure.yaml", ("faults", fault), ("cluster.mesh.topology", "full"))
     let value = try run(scenario)
     #expect(value(.availability) < 95 && value(.remedies) == 0)
   }
 
   @Test("Repeatedly paused nodes declare healthy nodes dead with SWIM, and far less often with Lifeguard")
   func lifeguard() throws {
-    let swim = try run(Repository.read("mesh/lifeguard.yaml", ("cluster.mesh", "{hello: none, suspicion: 1}")))
-    let lifeguard = try run(Repository.read("mesh/lifeguard.yaml"))
+    let swim = try run(
+      Repository.read("Tests/Scenarios/mesh/lifeguard.yaml", ("cluster.mesh", "{hello: none, suspicion: 1}")))
+    let lifeguard = try run(Repository.read("Tests/Scenarios/mesh/lifeguard.yaml"))
     #expect(swim(.falseDeathsOfHealthy) > 0 && lifeguard(.falseDeathsOfHealthy) < swim(.falseDeathsOfHealthy) / 4)
     #expect(swim(.falseDeaths) > swim(.falseDeathsOfHealthy))
   }

@@ -13,14 +13,16 @@ import Testing
 @Suite("Changes that must not affect a verdict")
 struct MetamorphicTests {
   /// Disks that lose more syncs than a cluster can recover from: some seeds lose acknowledged writes.
-  static let doomed = ("raft/everything-restarts.yaml", [("disks.budget", "unlimited"), ("disks.lost", "30%")])
-  static let cases = [("raft/nemesis.yaml", []), ("raft/links-flap.yaml", []), doomed]
+  static let doomed = (
+    "Tests/Scenarios/raft/everything-restarts.yaml", [("disks.budget", "unlimited"), ("disks.lost", "30%")]
+  )
+  static let cases = [("scenarios/raft/nemesis.yaml", []), ("Tests/Scenarios/raft/links-flap.yaml", []), doomed]
   /// With the last seed, `doomed` violates safety.
   static let seeds: [UInt64] = [1, 2, 10]
 
   static func read(_ path: String, _ settings: [(String, String)]) throws -> Scenario {
     try ScenarioReader.read(
-      path: "\(Repository.root)/scenarios/\(path)", settings: settings.map { (key: $0.0, value: $0.1) })
+      path: "\(Repository.root)/\(path)", settings: settings.map { (key: $0.0, value: $0.1) })
   }
 
   /// The safety results of a run, without node names.
@@ -46,7 +48,9 @@ struct MetamorphicTests {
     let doomed = try Self.seeds.map { try Self.found(Self.doomed.0, Self.doomed.1, $0).0 }
     #expect(doomed.contains { !$0.invariants.isEmpty || $0.outcomes.contains(.violated) })
     #expect(
-      try Self.seeds.allSatisfy { try Self.found("raft/nemesis.yaml", [], $0).0.outcomes == [.passed, .passed] })
+      try Self.seeds.allSatisfy {
+        try Self.found("scenarios/raft/nemesis.yaml", [], $0).0.outcomes == [.passed, .passed]
+      })
   }
 
   @Test("Renaming the nodes does not change the safety results", .slow, arguments: 0..<3)

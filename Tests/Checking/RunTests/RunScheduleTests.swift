@@ -15,7 +15,8 @@ struct RunScheduleTests {
   @Test("Safety and linearizability hold under every schedule", .slow, arguments: schedules)
   func holds(_ schedule: String) throws {
     for path in [
-      "raft/leader-crash.yaml", "raft/nemesis.yaml", "raft/reads-of-every-kind.yaml", "raft/damaged-disks.yaml",
+      "scenarios/raft/leader-crash.yaml", "scenarios/raft/nemesis.yaml",
+      "Tests/Scenarios/raft/reads-of-every-kind.yaml", "scenarios/raft/damaged-disks.yaml",
     ] {
       let scenario = try Repository.read(path, ("schedule", schedule))
       for seed in 1...3 as ClosedRange<UInt64> {
@@ -29,8 +30,8 @@ struct RunScheduleTests {
 
   @Test("A run with a schedule is deterministic and differs from the default run", .slow, arguments: schedules)
   func digests(_ schedule: String) throws {
-    let baseline = try Run(Repository.read("raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
-    let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
+    let baseline = try Run(Repository.read("scenarios/raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
+    let scenario = try Repository.read("scenarios/raft/nemesis.yaml", ("schedule", schedule))
     let first = try Run(scenario, seed: 3, telemetry: .off).perform()
     #expect(first.digest == (try Run(scenario, seed: 3).perform().digest))
     if schedule != "mixed" { #expect(first.digest != baseline.digest) }
@@ -38,7 +39,7 @@ struct RunScheduleTests {
 
   @Test("A fork of a run with a schedule reaches the same digest as the original", .slow, arguments: schedules)
   func forks(_ schedule: String) throws {
-    let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
+    let scenario = try Repository.read("scenarios/raft/nemesis.yaml", ("schedule", schedule))
     guard let raft = scenario.cluster.raft else { throw CancellationError() }
     var original = raft.simulation(of: scenario, seed: 2)
     for moment in [3, 12, 20] as [Int64] {

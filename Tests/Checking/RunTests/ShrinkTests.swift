@@ -180,12 +180,12 @@ struct ShrinkTests {
   @Test("A run that passes cannot be shrunk")
   func passing() throws {
     #expect(
-      Shrinker(try Repository.read("raft/leader-crash.yaml"), seed: 7, .init(jobs: 1)) == nil)
+      Shrinker(try Repository.read("scenarios/raft/leader-crash.yaml"), seed: 7, .init(jobs: 1)) == nil)
   }
 
   @Test(
     "Replacing random faults with the faults they injected gives the same client history", .slow,
-    arguments: ["raft/nemesis.yaml", "raft/damaged-disks.yaml"])
+    arguments: ["scenarios/raft/nemesis.yaml", "scenarios/raft/damaged-disks.yaml"])
   func resolved(path: String) throws {
     let wild = try Repository.read(path)
     let result = try Run(wild, telemetry: .off).perform()

@@ -35,7 +35,7 @@ struct TapeTests {
     let tape = try Self.run().tape(version: "v")
     func follow(_ seed: UInt64) throws -> TapeVerifier {
       var follower = TapeVerifier(tape)
-      let scenario = try Repository.read("raft/leader-crash.yaml")
+      let scenario = try Repository.read("scenarios/raft/leader-crash.yaml")
       var stopped = false
       do throws(Run.Interrupted) {
         let result = try Run(scenario, seed: seed, telemetry: .off).perform(progress: { follower.follows($0) })
@@ -116,7 +116,7 @@ struct TapeTests {
 
   @Test("A run can be inspected at a given time or event")
   func inspection() throws {
-    let run = Run(try Repository.read("raft/leader-crash.yaml"), telemetry: .off)
+    let run = Run(try Repository.read("scenarios/raft/leader-crash.yaml"), telemetry: .off)
     let early = try run.inspect(at: .time(.zero + .seconds(3)))
     #expect(early.at == .zero + .seconds(3))
     #expect(early.processes.map(\.state).allSatisfy { $0 == "up" })
@@ -132,7 +132,7 @@ struct TapeTests {
   @Test("The event log lists every event once, in order, and does not change the run")
   func log() throws {
     let scenario = try Repository.read(
-      "raft/leader-crash.yaml", ("duration", "4s"), ("workload.stop", "3s"), ("faults", "[]"),
+      "scenarios/raft/leader-crash.yaml", ("duration", "4s"), ("workload.stop", "3s"), ("faults", "[]"),
       ("expect", "[safety]"))
     var entries: [LogEntry] = []
     let silent = try Run(scenario, telemetry: .off).perform()

@@ -8,9 +8,10 @@ import Testing
 @Suite("Event traces")
 struct TraceTests {
   static let paths = [
-    "raft/leader-crash.yaml", "raft/nemesis.yaml", "hunt/datagrams.yaml", "gossip/spread.yaml",
-    "crdt/restarts.yaml",
-    "mesh/heal-crash.yaml",
+    "scenarios/raft/leader-crash.yaml", "scenarios/raft/nemesis.yaml", "Tests/Scenarios/hunt/datagrams.yaml",
+    "scenarios/gossip/spread.yaml",
+    "Tests/Scenarios/crdt/restarts.yaml",
+    "scenarios/mesh/heal-crash.yaml",
   ]
 
   static func trace(_ path: String) throws -> (trace: EventTrace, result: RunResult) {
@@ -73,7 +74,10 @@ struct TraceTests {
 
   @Test(
     "A scene of the trace shows the same state as an inspection at that time", .slow,
-    arguments: [("raft/leader-crash.yaml", 6_500), ("crdt/restarts.yaml", 9_000), ("mesh/heal-crash.yaml", 40_000)])
+    arguments: [
+      ("scenarios/raft/leader-crash.yaml", 6_500), ("Tests/Scenarios/crdt/restarts.yaml", 9_000),
+      ("scenarios/mesh/heal-crash.yaml", 40_000),
+    ])
   func scenes(path: String, milliseconds: Int64) throws {
     let scenario = try Repository.read(path)
     let (trace, _) = try #require(Run(scenario, telemetry: .off).trace())
@@ -91,7 +95,7 @@ struct TraceTests {
 
   @Test("A message lost in a partition refers to the fault that dropped it", .slow)
   func blame() throws {
-    let (trace, result) = try Self.trace("raft/majority-minority.yaml")
+    let (trace, result) = try Self.trace("Tests/Scenarios/raft/majority-minority.yaml")
     let lost = trace.messages.filter { $0.outcome == .lost(.cut) }
     #expect(lost.count > 10)
     #expect(lost.allSatisfy { $0.fault >= 0 })

@@ -170,7 +170,8 @@ struct VerdictTests {
   func drift() throws {
     func verdict(_ seed: UInt64, clockError: String) throws -> Verdict {
       let scenario = try Repository.read(
-        "raft/lease-reads-under-drift.yaml", ("cluster.raft.clock_error", clockError), ("clocks.drift", "50%"),
+        "scenarios/raft/lease-reads-under-drift.yaml", ("cluster.raft.clock_error", clockError),
+        ("clocks.drift", "50%"),
         ("clocks.hosts", "[]"))
       return try Run(scenario, seed: seed, telemetry: .off).perform().verdict
     }
@@ -184,7 +185,8 @@ struct VerdictTests {
     "Raft stays correct under faults if it builds its snapshots in the background, as live nodes do", .slow,
     arguments: 1...UInt64(6))
   func backgroundSnapshots(seed: UInt64) throws {
-    let scenario = try Repository.read("hunt/followers.yaml", ("cluster.raft.snapshots.build_time", "700ms"))
+    let scenario = try Repository.read(
+      "Tests/Scenarios/hunt/followers.yaml", ("cluster.raft.snapshots.build_time", "700ms"))
     let result = try Run(scenario, seed: seed, telemetry: .off).perform()
     #expect(result.verdict == .pass)
     #expect(try #require(result.marks.first { $0.name == "snapshot_installed" }).count > 0)

@@ -232,7 +232,7 @@ struct MeshBenchTests {
   func files() throws {
     try Tool.within { directory in
       let result = try Tool.run(
-        "run", "\(Tool.root)/scenarios/mesh/suite/little-headroom.yaml", "--set", "duration=200s", "--out",
+        "run", "\(Tool.root)/Tests/Scenarios/mesh/suite/little-headroom.yaml", "--set", "duration=200s", "--out",
         directory,
         "--format", "json")
       let run = try #require(try Tool.object(result.output)["artifacts"] as? String)

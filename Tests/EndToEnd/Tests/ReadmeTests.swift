@@ -89,7 +89,7 @@ struct ReadmeTests {
     }
     #expect(!named.isEmpty)
     let scenarios = [
-      "leader-crash": "raft", "lazy-fsync": "field/failing", "leader-answers-by-itself": "field/failing",
+      "leader-crash": "raft", "lazy-fsync": "failing", "leader-answers-by-itself": "failing",
     ]
     for directory in named {
       let name = directory.split(separator: "/")[2]

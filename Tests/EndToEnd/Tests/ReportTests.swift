@@ -224,7 +224,7 @@ struct ReportTests {
     try Tool.within { (directory: String) throws -> Void in
       let settings = ["duration=2m", "faults.0.for=100s", "expect=[{measure: messages_sent, at_most: 0}]"]
       try Tool.run(
-        ["run", "\(Tool.root)/scenarios/regressions/F05-thrash-1.yaml", "--out", directory, "--quiet"]
+        ["run", "\(Tool.root)/Tests/Regressions/F05-thrash-1.yaml", "--out", directory, "--quiet"]
           + settings.flatMap { ["--set", $0] })
       let name = try #require(
         try FileManager.default.contentsOfDirectory(atPath: "\(directory)/f05-thrash-1").first)

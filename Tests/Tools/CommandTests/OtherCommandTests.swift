@@ -6,11 +6,11 @@ import Testing
 struct OtherCommandTests {
   @Test("Every scenario is valid and unchanged after being written and read again", .slow)
   func validate() throws {
-    let subjects = [
-      "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "identity", "field",
-      "field/failing",
-    ]
-    let directories = subjects.map { "\(Tool.root)/scenarios/\($0)" }
+    let examples = ["raft", "gossip", "crdt", "mesh", "identity", "failing"].map { "scenarios/\($0)" }
+    let others = ["raft", "crdt", "mesh", "identity", "field", "hunt", "hunt-mesh", "hunt-identity"].map {
+      "Tests/Scenarios/\($0)"
+    }
+    let directories = (examples + others + ["Tests/Regressions"]).map { "\(Tool.root)/\($0)" }
     let result = try Tool.run(["validate"] + directories)
     #expect(result.status == 0)
     #expect(result.lines.allSatisfy { $0.hasSuffix(": valid") })

@@ -10,15 +10,16 @@ struct VersionTests {
     let version = try #require(
       try Tool.run("--version").output.split { "+ \n".contains($0) }.first.map(String.init))
     var digest = Digest()
-    let golden = try Data(contentsOf: URL(fileURLWithPath: "\(Tool.root)/scenarios/golden.json"))
+    let golden = try Data(contentsOf: URL(fileURLWithPath: "\(Tool.root)/Tests/Scenarios/golden.json"))
     golden.withUnsafeBytes { digest.fold(bytes: $0) }
-    let table = try Data(contentsOf: URL(fileURLWithPath: "\(Tool.root)/scenarios/versions.json"))
+    let table = try Data(contentsOf: URL(fileURLWithPath: "\(Tool.root)/Tests/Scenarios/versions.json"))
     let promised = try JSONDecoder().decode([String: String].self, from: table)[version]
     #expect(
       promised == digest.hexadecimal,
       """
-      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Reporting/Artifacts/Version.swift, and add \
-      "NUMBER": "\(digest.hexadecimal)" to scenarios/versions.json; the entry of a released version never changes.
+      Tests/Scenarios/golden.json is not that of version \(version). Raise the number in \
+      Sources/Reporting/Artifacts/Version.swift, and add "NUMBER": "\(digest.hexadecimal)" to \
+      Tests/Scenarios/versions.json; the entry of a released version never changes.
       """)
   }
 

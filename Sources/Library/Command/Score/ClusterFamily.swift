@@ -49,7 +49,7 @@ struct ClusterDraft {
   var yaml: String { "\(settings)\nfaults:\(faults.isEmpty ? " []" : faults.map { "\n  - \($0)" }.joined())" }
 }
 
-/// A kind of incident in a Raft cluster. The examples in `scenarios/healing/incidents` name the public reports.
+/// A kind of incident in a Raft cluster. The examples in `scripts/scoreboards/incidents` name the public reports.
 enum ClusterFamily: String, CaseIterable {
   case commonCause = "common-cause", crashLoop = "crash-loop", membersDie = "members-die"
   case noisyNeighbor = "noisy-neighbor", quiet, rollingReboot = "rolling-reboot", runaway

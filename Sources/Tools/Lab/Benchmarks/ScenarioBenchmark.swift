@@ -7,17 +7,25 @@ struct ScenarioBenchmark: BenchmarkGroup {
   let name = "scenarios"
   let rows = ["scenarios/hunt", "scenarios/crdt", "scenarios/grid"]
 
+  /// The scenarios of each row that runs some.
+  private static let directories = [
+    "scenarios/hunt": ["Tests/Scenarios/hunt"], "scenarios/crdt": ["scenarios/crdt", "Tests/Scenarios/crdt"],
+  ]
+
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
-    guard row != "scenarios/grid" else {
+    guard let directories = Self.directories[row] else {
       let costs = try (0..<options.runs).map { _ in
         try seconds { _ = try ScenarioReader.read(text: Self.grid, file: "benchmark.yaml") }
       }
       return Benchmark(name: row, value: median(costs), unit: "CPU s")
     }
-    guard let directory = ReferenceProgram.find(row) else {
-      throw ReferenceError(message: "the directory \(row) was not found")
+    let paths = try directories.map { name in
+      guard let directory = ReferenceProgram.find(name) else {
+        throw ReferenceError(message: "the directory \(name) was not found")
+      }
+      return directory.path
     }
-    let runs = try ScenarioFiles.read([directory.path]).flatMap { file in
+    let runs = try ScenarioFiles.read(paths).flatMap { file in
       (1...3).map { Run(file.scenario, seed: $0, telemetry: .off) }
     }
     let costs = try (0..<options.runs).map { _ in try seconds { for run in runs { _ = try run.perform() } } }

@@ -1,3 +1,0 @@
-name: redis-sentinel
-extends: ../redis-sentinel.yaml
-expected_verdict: {violation: linearizable}

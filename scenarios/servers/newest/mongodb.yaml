@@ -1,5 +1,0 @@
-name: newest-mongodb
-extends: ../workloads/mongodb.yaml
-description: The newest MongoDB of conda-forge, with transactions that write to a majority.
-faults: []
-settle: {within: 90s}
