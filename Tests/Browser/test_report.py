@@ -483,7 +483,14 @@ def test_sweep_and_comparison_reports_fit_the_viewport(browser, tmp_path, width)
 
 
 def test_rehearsed_alerts_have_lanes_below_the_faults(browser, tmp_path):
-    arguments = ["alerts", "rules/etcd.yml", "scenarios/alerts/quorum-lost.yaml", "--out", str(tmp_path), "--quiet"]
+    arguments = [
+        "alerts",
+        "scenarios/alerts/etcd.rules",
+        "scenarios/alerts/quorum-lost.yaml",
+        "--out",
+        str(tmp_path),
+        "--quiet",
+    ]
     subprocess.run([FAULTLINE, *arguments], cwd=ROOT, check=True)
     with Page(browser, next(tmp_path.glob("*/*"))) as page:
         assert "etcdNoLeader" in page.tab.locator("#timeline .alert-name").all_text_contents()

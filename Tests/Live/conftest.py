@@ -1,7 +1,7 @@
 """Tests of live nodes with third-party clients: grpcio, httpx and Chromium.
 
 python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
-./faultline-live --version && venv/bin/pytest Tests/Live
+./faultline live --version && venv/bin/pytest Tests/Live
 """
 
 import itertools
@@ -27,18 +27,21 @@ from ruamel.yaml import YAML
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
-LIVE = os.environ.get("FAULTLINE_LIVE", str(ROOT / "faultline-live"))
+LIVE = [os.environ["FAULTLINE_LIVE"]] if "FAULTLINE_LIVE" in os.environ else [str(ROOT / "faultline"), "live"]
+API = ROOT / "Sources/Live/LiveProtocol/api"
 TRANSPORTS = ["grpc", "http1", "http2"]
 
-sys.path.append(str(ROOT / "api"))
+sys.path.append(str(API))
 kv = grpc.protos("kv.proto")
-OPENAPI = YAML(typ="safe").load(ROOT / "api/openapi.yaml")
+OPENAPI = YAML(typ="safe").load(API / "openapi.yaml")
 PATHS = {item["post"]["operationId"]: path for path, item in OPENAPI["paths"].items() if "post" in item}
 
 
-def command(*words, program=LIVE, input=None):
+def command(*words, program=None, input=None):
+    """Runs `faultline live`, or another program."""
+    start = [program] if program else LIVE
     return subprocess.run(
-        [program, *map(str, words)], cwd=ROOT, input=input, capture_output=True, text=True, timeout=600
+        [*start, *map(str, words)], cwd=ROOT, input=input, capture_output=True, text=True, timeout=600
     )
 
 
@@ -46,7 +49,7 @@ def background(*words, log, **options):
     """Starts a server that is killed when this process exits for any reason."""
     with open(log, "a") as file:
         return subprocess.Popen(
-            [LIVE, *map(str, words)],
+            [*LIVE, *map(str, words)],
             stdin=subprocess.PIPE,
             stdout=file,
             stderr=file,

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import shlex
 import signal
 import struct
 import subprocess
@@ -137,7 +138,9 @@ def test_the_documentation_has_the_keys_and_its_first_example_works(tmp_path):
         for line in page.split("## Start a cluster")[1].split("\n## ")[0].splitlines()
         if line.startswith("    ")
     ]
-    script = "\n".join(line[2:].replace("./faultline-live", LIVE) for line in lines if line.startswith("$ "))
+    script = "\n".join(
+        line[2:].replace("./faultline live", shlex.join(LIVE)) for line in lines if line.startswith("$ ")
+    )
     done = subprocess.run(
         ["bash", "-ec", f"trap 'kill $(jobs -p) || true' EXIT\n{script}"],
         cwd=tmp_path,
@@ -164,6 +167,6 @@ def test_the_snapshot_benchmark_reports_each_phase(tmp_path):
 
 
 def test_the_benchmark_reports_why_a_node_failed(tmp_path):
-    done = command("--fsize=100000", LIVE, "bench", "--snapshot", "2", "--data", tmp_path, program="prlimit")
+    done = command("--fsize=100000", *LIVE, "bench", "--snapshot", "2", "--data", tmp_path, program="prlimit")
     assert re.search(r"^error: n\d failed; last output line: .*File too large", done.stderr, re.M), done.stderr
     assert done.returncode != 0 and not list(tmp_path.iterdir())

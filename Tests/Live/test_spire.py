@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import socket
 import socketserver
@@ -435,8 +436,9 @@ def test_real_and_symbolic_certificates_give_the_same_digest(scenario):
 @pytest.mark.parametrize("page", ["how-to/spire", "how-to/certificates"])
 def test_documented_commands_print_the_documented_output(page, tmp_path):
     """An ellipsis in the documented output matches any text."""
-    (tmp_path / "faultline-live").write_text(f'#!/bin/sh\nexec "{LIVE}" "$@"\n')
-    (tmp_path / "faultline-live").chmod(0o700)
+    # Each command begins with `./faultline live`.
+    (tmp_path / "faultline").write_text(f'#!/bin/sh\nshift\nexec {shlex.join(LIVE)} "$@"\n')
+    (tmp_path / "faultline").chmod(0o700)
     examples, servers = (
         re.findall(r"^    \$ (.*)\n((?:    (?!\$).*\n)*)", (ROOT / f"docs/{page}.md").read_text(), re.MULTILINE),
         [],
@@ -445,7 +447,7 @@ def test_documented_commands_print_the_documented_output(page, tmp_path):
     try:
         for line, shown in examples:
             if line.endswith("&"):
-                servers.append(background(*line.split()[1:-1], log=tmp_path / "log", cwd=tmp_path))
+                servers.append(background(*line.split()[2:-1], log=tmp_path / "log", cwd=tmp_path))
                 continue
             done = subprocess.run(
                 line,

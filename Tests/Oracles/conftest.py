@@ -16,7 +16,8 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
-LAB = f"{FAULTLINE}-lab"
+# Only the launcher has the verb `lab`.
+LAUNCHER = str(ROOT / "faultline")
 
 
 def faultline(*arguments, env={}, input=None, program=FAULTLINE):

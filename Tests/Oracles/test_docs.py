@@ -4,7 +4,7 @@ import re
 import subprocess
 
 import pytest
-from conftest import FAULTLINE, ROOT
+from conftest import FAULTLINE, LAUNCHER, ROOT
 
 
 @pytest.mark.parametrize(
@@ -22,13 +22,14 @@ from conftest import FAULTLINE, ROOT
     ],
 )
 def test_examples(page, tmp_path):
-    for name in "scenarios", "rules", "python":
+    for name in "scenarios", "python":
         (tmp_path / name).symlink_to(ROOT / name)
     examples = re.findall(r"^    \$ (.*)\n((?:\n|    (?!\$ ).*\n)*)", (ROOT / f"docs/{page}.md").read_text(), re.M)
     assert examples
     for command, shown in examples:
+        program = LAUNCHER if "./faultline lab " in command else FAULTLINE
         done = subprocess.run(
-            command.replace("./faultline", f"'{FAULTLINE}'"),
+            command.replace("./faultline", f"'{program}'"),
             shell=True,
             cwd=tmp_path,
             capture_output=True,

@@ -4,7 +4,7 @@ import json
 import random
 
 import pytest
-from conftest import LAB, faultline, run, spans
+from conftest import LAUNCHER, faultline, run, spans
 from opentelemetry import baggage, trace
 from opentelemetry.baggage.propagation import W3CBaggagePropagator
 from opentelemetry.context import Context
@@ -36,7 +36,7 @@ def extracted(name, headers):
 def forwarded(name, cases):
     """Returns the headers that Faultline injects after extracting the given ones."""
     lines = "".join(json.dumps(case) + "\n" for case in cases)
-    done = faultline("headers", "--from", name, "--to", name, input=lines, program=LAB)
+    done = faultline("lab", "headers", "--from", name, "--to", name, input=lines, program=LAUNCHER)
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
 

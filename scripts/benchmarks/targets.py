@@ -116,7 +116,8 @@ def simulation(out):
         runs = 1 if row.startswith("mesh") else 9
         return json.loads(
             output(
-                "./faultline-lab",
+                "./faultline",
+                "lab",
                 "--release",
                 "bench",
                 "--format=json",
@@ -162,7 +163,7 @@ def scenarios(out):
 def live(out):
     def table(*options):
         lines = output(
-            "./faultline-live", "--release", "bench", "--data", out, *options, directory=out / "new"
+            "./faultline", "live", "--release", "bench", "--data", out, *options, directory=out / "new"
         ).splitlines()
         return [re.split(r"\s*\|\s*", line)[1:-1] for line in lines[2:]]
 

@@ -64,9 +64,6 @@ struct RootCommand: AsyncParsableCommand {
     if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
       !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
     {
-      if ["digests", "reference-experiments", "raft-script", "headers", "bench"].contains(word) {
-        return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
-      }
       if ["test", "lab", "live"].contains(word) {
         return
           "'\(word)' is only available through the `faultline` script in a source checkout"

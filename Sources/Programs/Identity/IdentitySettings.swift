@@ -46,7 +46,7 @@ package struct IdentitySettings: CompanionSettings {
 
   package var unmetRequirement: String? {
     verifier == nil
-      ? "`fidelity: x509` requires the Certificates trait; use './faultline-live sim' instead of './faultline'"
+      ? "`fidelity: x509` requires the Certificates trait; use './faultline live sim' instead of './faultline'"
       : nil
   }
 

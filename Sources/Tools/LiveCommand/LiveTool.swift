@@ -68,7 +68,7 @@ struct Simulate: ParsableCommand {
   func run() throws {
     // Re-execute, because the simulator parses its own arguments and spawns more copies of this executable.
     setenv(Self.variable, "1", 1)
-    setenv("FAULTLINE_SUBCOMMAND", "sim", 1)
+    setenv("FAULTLINE_SUBCOMMAND", (Invocation.subcommands + ["sim"]).joined(separator: " "), 1)
     var signals = sigset_t()
     pthread_sigmask(SIG_SETMASK, &signals, nil)
     execv(Invocation.executable.path, ([CommandLine.arguments[0]] + arguments).map { strdup($0) } + [nil])

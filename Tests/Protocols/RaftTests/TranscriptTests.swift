@@ -1,7 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineTestTraits
-import FaultlineTranscripts
 import Foundation
 import Testing
 
@@ -119,10 +118,10 @@ struct TranscriptTests {
   func badLines(line: String, message: String) throws {
     var script = Script()
     _ = try script.execute("add nodes 3")
-    let before = script.states.map(\.json)
+    let before = script.states.map(\.summary)
     let error = #expect(throws: ScriptError.self) { try script.execute(line) }
     #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
-    #expect(script.states.map(\.json) == before)
+    #expect(script.states.map(\.summary) == before)
   }
 
   @Test(

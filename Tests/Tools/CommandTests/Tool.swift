@@ -19,9 +19,6 @@ struct Tool {
     ?? URL(fileURLWithPath: CommandLine.arguments[0]).resolvingSymlinksInPath().deletingLastPathComponent()
     .appendingPathComponent("faultline").path
 
-  /// The path of `faultline-lab`, the executable for maintainers.
-  static let lab = path + "-lab"
-
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().path
 

@@ -131,7 +131,7 @@ package struct NodeConfiguration: Sendable {
     guard let tree = try YAMLTree.read(text: SourceText.read(path: path), file: path) else {
       throw ScenarioError(
         at: FileLocation(file: path),
-        "the file is empty; expected a configuration as written by 'faultline-live init'")
+        "the file is empty; expected a configuration as written by 'faultline live init'")
     }
     return try FieldReader(
       tree, name: "", keys: keys.names, whole: "the configuration")

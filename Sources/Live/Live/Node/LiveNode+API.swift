@@ -30,7 +30,7 @@ struct Route: Sendable {
   }
 }
 
-/// Handlers for the methods in `api/kv.proto`.
+/// Handlers for the methods in `LiveProtocol/api/kv.proto`.
 extension LiveNode {
   var routes: [Route] {
     [

@@ -22,7 +22,7 @@ package struct LiveScenario: Sendable {
     }
     guard original.identity == nil else {
       throw ScenarioError(
-        at: FileLocation(file: file), "`identity` requires simulation; use 'faultline-live sim run'")
+        at: FileLocation(file: file), "`identity` requires simulation; use 'faultline live sim run'")
     }
     guard original.cluster.nodes.count <= 15, original.workload?.clients ?? 0 <= 128,
       original.duration <= .seconds(3_600)

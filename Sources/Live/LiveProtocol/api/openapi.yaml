@@ -1,0 +1,1 @@
+../../Live/Node/openapi.yaml

@@ -1,1 +1,0 @@
-../Sources/Live/Live/Node/openapi.yaml
