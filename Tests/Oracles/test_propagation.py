@@ -4,7 +4,7 @@ import json
 import random
 
 import pytest
-from conftest import LAB, faultline, run, spans
+from conftest import LAUNCHER, faultline, run, spans
 from opentelemetry import baggage, trace
 from opentelemetry.baggage.propagation import W3CBaggagePropagator
 from opentelemetry.context import Context
@@ -36,7 +36,7 @@ def extracted(name, headers):
 def forwarded(name, cases):
     """Returns the headers that Faultline injects after extracting the given ones."""
     lines = "".join(json.dumps(case) + "\n" for case in cases)
-    done = faultline("headers", "--from", name, "--to", name, input=lines, program=LAB)
+    done = faultline("lab", "headers", "--from", name, "--to", name, input=lines, program=LAUNCHER)
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
 
@@ -210,7 +210,13 @@ def test_the_sdk_accepts_some_headers_that_the_specifications_call_malformed(nam
 
 
 @pytest.mark.parametrize(
-    "scenario", ["raft/replace-a-node", "raft/snapshot-to-a-slow-follower", "mesh/heal-crash", "crdt/restarts"]
+    "scenario",
+    [
+        "scenarios/raft/replace-a-node",
+        "scenarios/raft/snapshot-to-a-slow-follower",
+        "scenarios/mesh/heal-crash",
+        "Tests/Scenarios/crdt/restarts",
+    ],
 )
 def test_the_ratio_sampler_keeps_the_same_traces(tmp_path, scenario):
     variables = {"OTEL_TRACES_SAMPLER": "parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG": "0.25"}
