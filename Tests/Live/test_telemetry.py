@@ -86,7 +86,7 @@ def receiver(request):
 
 def test_exported_telemetry_matches_the_run_artifacts(receiver, tmp_path):
     for scenario, more in (
-        ("raft/leader-crash", "histograms: exponential, trace_state: a=1"),
+        ("raft/leader-crash", "histograms: exponential"),
         ("field/failing/leader-answers-by-itself", "tail: {}"),
     ):
         rate = ["--set=workload.rate=2/s"] * scenario.startswith("raft")

@@ -104,7 +104,7 @@ def gossip():
 
 
 def crdt():
-    settings = sometimes(deltas=[1, 4], catch_up=["state"], compress=[True], collect=[False], operations=[10, 300])
+    settings = sometimes(deltas=[1, 4], operations=[10, 300])
     return converging("crdt", choice([2, 3, 5, 8]), {"interval": choice(["100ms", "300ms"])} | settings, 40)
 
 
@@ -114,7 +114,6 @@ def mesh():
         topology=["ring", {"random": {"degree": 3}}],
         hello=["500ms"],
         period=["500ms"],
-        indirect_probes=[1],
         local_health=[4],
         suspicion_formula=["memberlist"],
         targets=["round_robin"],

@@ -143,4 +143,4 @@ def test_the_incident_script_needs_a_failing_naive_loop_and_a_passing_default(tm
 def test_real_servers_reject_feedback():
     setting = "cluster.server.healing.policy={command: [cat], feedback: true}"
     done = faultline("run", "scenarios/healing/etcd/replace-a-member.yaml", "--set", setting)
-    assert done.returncode == 65 and "only simulated programs give feedback" in done.stderr, done.stderr
+    assert done.returncode == 65 and "unknown key 'feedback'" in done.stderr, done.stderr

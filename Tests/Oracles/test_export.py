@@ -66,18 +66,15 @@ def stored(directory, path):
 
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory):
-    telemetry = "telemetry={histograms: exponential, trace_state: a=1, baggage: {odd: 'timeUnixNano\":\"1'}}"
+    telemetry = "telemetry={histograms: exponential, baggage: {odd: 'timeUnixNano\":\"1'}}"
     return run(tmp_path_factory.mktemp("run"), "raft/leader-crash", "workload.rate=10/s", telemetry)
 
 
-@pytest.mark.parametrize("compression", ["gzip", "none"])
-def test_exported_telemetry_matches_the_run_artifacts(receiver, directory, tmp_path, compression):
+def test_exported_telemetry_matches_the_run_artifacts(receiver, directory, tmp_path):
     directories = [directory, run(tmp_path, "field/failing/leader-answers-by-itself", "telemetry.tail={}")]
     token = secrets.token_hex()
     variables = {"OTEL_EXPORTER_OTLP_HEADERS": f"authorization=Bearer%20{token}"}
-    done = receiver.export(
-        *directories, "--compression", compression, "--batch", 600, "--header", "x-tenant=a=b", env=variables
-    )
+    done = receiver.export(*directories, "--batch", 600, "--header", "x-tenant=a=b", env=variables)
     assert done.returncode == 0, done.stderr
     assert f"accepted {sum(len(spans(each)) for each in directories):,} of" in done.stderr
     for path in SIGNALS:
@@ -85,7 +82,7 @@ def test_exported_telemetry_matches_the_run_artifacts(receiver, directory, tmp_p
     for path, headers, body, _ in receiver.requests:
         json_format.ParseDict(to_protobuf_json(json.loads(body)), SIGNALS[path][2]())
         assert 0 < body.count(b'"startTimeUnixNano"') <= 600
-        assert (headers["Content-Type"], headers["Content-Encoding"] or "none") == ("application/json", compression)
+        assert (headers["Content-Type"], headers["Content-Encoding"]) == ("application/json", "gzip")
         assert (headers["Authorization"], headers["X-Tenant"]) == (f"Bearer {token}", "a=b")
 
 

@@ -90,18 +90,6 @@ def test_remediation_has_a_cost(scenario, cost):
     assert costly["measures"]["utility"]["mean"] < usual["measures"]["utility"]["mean"] - 1
 
 
-@pytest.mark.parametrize("nodes", [5, 20])
-def test_the_load_can_grow_with_the_mesh(nodes):
-    settings = [
-        f"cluster.nodes={nodes}",
-        "cluster.mesh={requests_per_node: 10/s, timeout: 1s}",
-        "faults=[]",
-        "expect=[safety]",
-    ]
-    invoked = summary("suite/flapping", *settings)["operations"]["invoked"]
-    assert invoked == pytest.approx(nodes * 10 * 119, rel=0.05)
-
-
 def test_the_learner_beats_a_naive_planner_on_unseen_seeds_and_the_documented_plot_works(tmp_path):
     learner, out = ROOT / "python/examples/learner.py", tmp_path / "results/runs/score"
     python(learner, "train", RECURRING, "table.json", directory=tmp_path)

@@ -12,7 +12,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {interval: 1s, coordinators: [n1, n3, n5], limit: {remediations: 2, per: 6h}}
+    healing: {interval: 1s, coordinators: [n1, n3, n5], limit: {remediations: 2}}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -11,7 +11,7 @@ network:
   setup: {lognormal: {median: 5ms, p99: 40ms}}
   setup_timeout: 500ms
   # gRPC's backoff: one second initially, multiplied by 1.6 after each attempt.
-  reconnect: {initial: 1s, factor: 1.6, max: 2m, jitter: 20%}
+  reconnect: {initial: 1s, max: 2m}
 workload:
   clients: 4
   rate: 80/s

@@ -25,7 +25,7 @@ cluster:
     queue_size: 1904B
     reads: 1279
     segment: 32
-    snapshots: {entries: 4, size: 64MiB, keep: 0, chunk_size: 2707B, in_flight: 86B, compression: 1}
+    snapshots: {entries: 4, keep: 0, chunk_size: 2707B, in_flight: 86B, compression: 1}
 network:
   transport: datagram
   reorder_delay: {exponential: {mean: 60ms, min: 1ms}}

@@ -23,7 +23,7 @@ cluster:
     queue_size: 49013992B
     reads: 9
     segment: 3
-    snapshots: {entries: 4, size: 64MiB, keep: 0, chunk_size: 81B, in_flight: 73B, compression: 1}
+    snapshots: {entries: 4, keep: 0, chunk_size: 81B, in_flight: 73B, compression: 1}
     voters: [n1, n2, n3]
 network:
   transport: datagram

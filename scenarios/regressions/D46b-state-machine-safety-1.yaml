@@ -15,7 +15,7 @@ cluster:
   nodes: 3
   raft:
     heartbeat: 70ms
-    snapshots: {entries: 30, size: 64MiB, keep: 5, chunk_size: 256B, in_flight: 1KiB, compression: 1}
+    snapshots: {entries: 30, keep: 5, chunk_size: 256B, in_flight: 1KiB, compression: 1}
 workload:
   retry: {initial: 25ms, factor: 1, max: 25ms, jitter: 80%}
   clients: 5

@@ -16,7 +16,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {arrangement: central, interval: 1s, coordinators: [n1, n3, n5], replace_after: never, remediations: [failover, restart, release], limit: {remediations: 2, per: 6h}}
+    healing: {arrangement: central, interval: 1s, coordinators: [n1, n3, n5], replace_after: never, remediations: [failover, restart, release], limit: {remediations: 2}}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -38,7 +38,7 @@ extension Format {
 /// suggestions, the JSON Schema and the tables in docs/reference/scenarios.md.
 ///
 /// ```swift
-/// Key("missed_hellos", \.missedHellos, .integer(1...100), "Consecutive missing hellos after which a link is down.")
+/// Key("queue", \.queue, .integer(1...1_000_000), "The maximum number of requests in progress on a node.")
 /// ```
 package struct Key<Settings: Sendable>: Sendable {
   package let name: String

@@ -93,15 +93,15 @@ extension Ratio {
   public func includes(_ word: UInt64) -> Bool { word.multipliedFullWidth(by: denominator).high < numerator }
 }
 
-/// Decides after the run which recorded traces to keep.
+/// Decides after the run which recorded traces to keep. Violations and their linked traces are always kept.
 public struct TailSampler: Hashable, Sendable {
-  public var keepsErrors = true
-  public var keepsViolations = true
   /// The fraction of traces to keep because they are the slowest. Traces are ranked separately for each root span
   /// type.
-  public var slowest = Ratio(1, 100)
+  private static let slowest = Ratio(1, 100)
   /// The fraction of the remaining traces to keep after the other sampling rules have made their selection.
-  public var ratio = Ratio(1, 100)
+  private static let ratio = Ratio(1, 100)
+
+  public var keepsErrors = true
 
   public init() {}
 
@@ -124,20 +124,19 @@ public struct TailSampler: Hashable, Sendable {
     for span in traces.spans {
       let trace = span.context.trace
       if span.key.type == .violation {
-        guard keepsViolations else { continue }
         violations.insert(span.context.span)
         kept.insert(trace)
       }
       // `Sampler.ratio` uses the other half of the ID, so that both decisions are independent.
-      if keepsErrors && span.status.failure != nil || ratio.includes(trace.high) { kept.insert(trace) }
+      if keepsErrors && span.status.failure != nil || Self.ratio.includes(trace.high) { kept.insert(trace) }
       if span.parent == 0 { roots[Int(span.key.type.rawValue)].append(span) }
     }
     for entry in traces.notes where violations.contains(entry.span) {
       if case .link(let other) = entry.note { kept.insert(other.trace) }
     }
     for spans in roots {
-      let count = (Double(spans.count) * Double(slowest.numerator) / Double(slowest.denominator)).rounded(.up)
-      for span in spans.sorted(by: { $0.end - $0.start > $1.end - $1.start }).prefix(Int(count)) {
+      let count = Double(spans.count) * Double(Self.slowest.numerator) / Double(Self.slowest.denominator)
+      for span in spans.sorted(by: { $0.end - $0.start > $1.end - $1.start }).prefix(Int(count.rounded(.up))) {
         kept.insert(span.context.trace)
       }
     }

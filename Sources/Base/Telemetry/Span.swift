@@ -86,8 +86,7 @@ public struct TraceContext: Hashable, Sendable {
   public struct Extras: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
-    @inlinable public static var traceState: Extras { Extras(rawValue: 1) }
-    @inlinable public static var baggage: Extras { Extras(rawValue: 2) }
+    @inlinable public static var baggage: Extras { Extras(rawValue: 1) }
   }
 
   public var trace: TraceID

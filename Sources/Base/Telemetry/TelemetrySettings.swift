@@ -14,10 +14,6 @@ public struct TelemetrySettings: Hashable, Sendable {
   public var sampler = Sampler.parentBased(Sampler.Branches())
   public var tail: TailSampler?
   public var propagation = Propagation()
-  /// The fraction of messages that arrive without their trace context headers.
-  public var headerLoss = Ratio.zero
-  /// The initial `tracestate` of each client operation's trace.
-  public var traceState = TraceState()
   public var baggage = Baggage()
   /// The metrics sampling interval, in whole milliseconds; nil to derive it from the size of the run.
   public var interval: Nanoseconds?

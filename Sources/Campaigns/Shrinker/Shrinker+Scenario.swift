@@ -271,8 +271,7 @@ extension Scenario {
   fileprivate func without(node: Int) -> Scenario {
     // Removing a node would change the meaning of the names.
     for case .available(_, let members) in expectations where !members.isEmpty { return self }
-    // A latency matrix has a row for each node.
-    guard network.matrix == nil, let settings = cluster.program.settings.without(node: node) else { return self }
+    guard let settings = cluster.program.settings.without(node: node) else { return self }
     func moved(_ host: NodeID) -> NodeID? {
       host.index == node ? nil : host.index > node ? NodeID(host.rawValue - 1) : host
     }

@@ -1,4 +1,4 @@
-/// Defines when an election begins and ends, for `election_time`, `election_terms` and `split_vote`.
+/// Defines when an election begins and ends, for `election_time` and `split_vote`.
 package struct ElectionMeasure: Hashable, Sendable {
   package enum From: String, Sendable, CaseIterable {
     /// The election starts when the first server campaigns or requests pre-votes.

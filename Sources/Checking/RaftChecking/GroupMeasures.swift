@@ -10,17 +10,12 @@ extension Scenario.Measure {
     "failover_time", .duration,
     "The time from the loss of a serving leader until the next one committed its first entry. A leader that has not heard from a majority for more than two heartbeats counts as lost from its last contact, not from when it noticed. The time before the first leader does not count."
   )
-  package static let leaderlessTime = Scenario.Measure(
-    "leaderless_time", .duration, "The total time without a serving leader, up to the end of the run.")
   package static let electionTime = Scenario.Measure(
     "election_time", .duration,
     "The duration of each election, including the first of the run. By default, it is measured from the "
       + "first candidacy until a leader is elected; `measures` can change this. Failed candidacies against "
       + "a serving leader are ignored."
   )
-  package static let electionTerms = Scenario.Measure(
-    "election_terms", .count,
-    "The number of terms in which a server campaigned during an election, including the term of the new leader.")
   package static let splitVote = Scenario.Measure(
     "split_vote", .count,
     "Whether each election had a split vote: 1 if two or more servers campaigned in its first term and "
@@ -39,12 +34,10 @@ extension ElectionRecorder {
     return [
       Figures(.leaderChanges, [Double(leaderChanges)]), Figures(.elections, [Double(candidacies)]),
       Figures(.electionTime, elections.map { Double($0.duration.count) }),
-      Figures(.electionTerms, elections.map { Double($0.terms) }),
       Figures(.splitVote, elections.map { $0.isSplit ? 1 : 0 }),
       Figures(
         .failoverTime, leadership.failovers.map { Double($0.count) },
         unfinished: leadership.absence(at: end).map { [Double($0.count)] } ?? []),
-      Figures(.leaderlessTime, [Double(leadership.leaderlessTime(at: end).count)]),
     ]
   }
 }

@@ -19,7 +19,6 @@ package struct LeadershipMeter: Sendable {
   private var answeredAt = Instant.zero
   /// When the last serving leader was lost. Nil while a leader is serving, and before the first one.
   private var lostAt: Instant?
-  private var closed = Nanoseconds.zero
   /// The duration of each failover, from the loss of a serving leader until the next leader began serving requests.
   package private(set) var failovers: [Nanoseconds] = []
 
@@ -40,10 +39,7 @@ package struct LeadershipMeter: Sendable {
   package mutating func commit(_ index: LogIndex, by process: Int, at now: Instant) {
     guard let elected, elected.process == process, index >= elected.first else { return }
     self.elected = nil
-    if let lostAt {
-      failovers.append(now - lostAt)
-      closed = closed + (now - lostAt)
-    }
+    if let lostAt { failovers.append(now - lostAt) }
     serving = process
     lostAt = nil
     heard = nil
@@ -61,11 +57,8 @@ package struct LeadershipMeter: Sendable {
   package mutating func recordContact(_ moment: Instant, by process: Int, at now: Instant) -> Bool {
     guard serving == process else { return false }
     guard moment == .never || heard.map({ moment > $0 }) ?? true else { return false }
-    let before = heardAt
     heard = moment
     heardAt = moment == .never ? now : max(heardAt, answeredAt)
-    // The leader was partitioned for a while, and no other leader was elected.
-    if heardAt - before > maxSilence { closed = closed + (heardAt - before) }
     return true
   }
 
@@ -83,8 +76,4 @@ package struct LeadershipMeter: Sendable {
     guard serving != nil else { return lostAt.map { now - $0 } }
     return now - heardAt > maxSilence ? now - heardAt : nil
   }
-
-  /// Returns the total time that the cluster had no serving leader, excluding the time before its first leader
-  /// began to serve.
-  package func leaderlessTime(at now: Instant) -> Nanoseconds { closed + (absence(at: now) ?? .zero) }
 }

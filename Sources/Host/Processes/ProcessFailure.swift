@@ -60,12 +60,6 @@ package struct ProcessCrash: Sendable {
   private static let report = TextPattern(
     known: #"WARNING: DATA RACE|(?:ERROR|WARNING): \w+Sanitizer:|:\d+:\d+: runtime error: "#)
 
-  /// The help text of the scenario key that allows crashes.
-  package static let allowCrashesHelp =
-    "The crashes and sanitizer reports to allow without violating `safety`, as regular expressions. Each is "
-    + "matched against a crash description, such as `helper died of SIGABRT`, or the first line of a report, "
-    + "such as `WARNING: DATA RACE`."
-
   /// A description such as `python3 died of SIGSEGV`, or the first line of the sanitizer report.
   package let description: String
   /// The signal that killed the process, or nil if the crash was detected from a sanitizer report.

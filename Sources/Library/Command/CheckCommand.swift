@@ -39,7 +39,6 @@ struct CheckCommand: ParsableCommand {
   var initial: String?
 
   @Option(
-    name: [.long, .customLong("consistency-models")],
     help: ArgumentHelp(
       "The guarantee to check; may be repeated. For a store: \(alternatives(HistorySubject.store(.kv).guarantees)). For transactions: "
         + "\(alternatives(HistorySubject.transactions.guarantees)). The first is the default. For set-full: linearizable.",

@@ -10,8 +10,6 @@ import Foundation
 
 /// The mode of `export` that sends telemetry to an OTLP receiver.
 struct OTLPExport: ParsableArguments, Sendable {
-  enum Compression: String, ExpressibleByArgument, CaseIterable { case gzip, none }
-
   enum Encoding: String, ExpressibleByArgument, CaseIterable { case json, protobuf }
 
   private static let defaultBatch = 2_048
@@ -30,9 +28,6 @@ struct OTLPExport: ParsableArguments, Sendable {
   @Option(help: "The encoding of OTLP requests. VictoriaMetrics accepts only protobuf.")
   var encoding = Encoding.json
 
-  @Option(help: "The compression method for OTLP requests.")
-  var compression = Compression.gzip
-
   @Option(help: ArgumentHelp("The maximum number of spans or data points in a request.", valueName: "count"))
   var batch = Self.defaultBatch
 
@@ -46,7 +41,7 @@ struct OTLPExport: ParsableArguments, Sendable {
   var given: GivenOptions {
     [
       "--shift-to-now": shiftToNow, "--only": only != nil, "--header": !header.isEmpty,
-      "--encoding": encoding != .json, "--compression": compression != .gzip, "--batch": batch != Self.defaultBatch,
+      "--encoding": encoding != .json, "--batch": batch != Self.defaultBatch,
       "--timeout": timeout != Self.defaultTimeout, "--retry-for": retryFor != Self.defaultRetryTime,
     ]
   }
@@ -65,7 +60,6 @@ struct OTLPExport: ParsableArguments, Sendable {
   {
     var exporter = OTLPExporter(endpoint: endpoint, transport: transport) { Interruption.isRequested }
     exporter.headers = try OTelEnvironment().headers() + header.compactMap(OTelEnvironment.header)
-    exporter.compresses = compression == .gzip
     exporter.timeout = timeout.nanoseconds
     exporter.retryTimeout = retryFor.nanoseconds
     exporter.usesProtobuf = encoding == .protobuf

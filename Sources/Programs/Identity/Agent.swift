@@ -25,6 +25,11 @@ struct Agent {
   }
 
   static let callTimer = TimerID(0), loopTimer = TimerID(1), statementTimer = TimerID(2)
+  /// How long an agent waits for a response before it tries the next server.
+  private static let callTimeout = Nanoseconds.seconds(5)
+  /// The pause after all servers have failed.
+  private static let backoff = Backoff(
+    initial: .seconds(1), factorThousandths: 2_000, longest: .seconds(60), jitter: Ratio(1, 2))
   private static let file = FileID(0)
 
   let id: NodeID
@@ -116,7 +121,6 @@ struct Agent {
         context.monotonic
         + context.choose(.agentPause, slot: 1, from: .uniform(.zero, deployment.settings.syncInterval))
     }
-    if disk.restarts > 0, !deployment.settings.storesSVIDs { persisted.workload = nil }
     refreshStatement(&context, &effects)
   }
 
@@ -165,7 +169,7 @@ struct Agent {
     call.credential = persisted.agentCredential?.svid
     self.call = call
     effects.send(.call(call), to: Endpoint(deployment.servers[server]))
-    effects.append(.setTimer(Self.callTimer, after: deployment.settings.callTimeout))
+    effects.append(.setTimer(Self.callTimer, after: Self.callTimeout))
   }
 
   /// Records a failed call and fails over to the next server. Backs off after each pass through all servers.
@@ -179,7 +183,7 @@ struct Agent {
     server = next ?? (server + 1) % servers
     if context.telemetry { effects.report(.add(SeriesKey(.identityCallsFailed, reason))) }
     guard failures.isMultiple(of: servers) else { return }
-    let pause = deployment.settings.backoff.pause(after: UInt32(clamping: failures / servers - 1))
+    let pause = Self.backoff.pause(after: UInt32(clamping: failures / servers - 1))
     backoffUntil = context.monotonic + context.choose(.agentPause, slot: 1, from: pause)
   }
 

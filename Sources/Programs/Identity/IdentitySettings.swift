@@ -22,8 +22,10 @@ package struct IdentitySettings: CompanionSettings {
     var interval: Nanoseconds { validFor / 20 }
   }
 
+  /// The number of SPIRE servers.
+  static let servers = 3
+
   var fidelity = Fidelity.symbolic
-  var servers = 3
   var attestation = NodeAttestation.Method.x509pop
   var svidLifetime = Nanoseconds.seconds(3_600)
   var rootLifetime = Nanoseconds.seconds(86_400)
@@ -31,10 +33,7 @@ package struct IdentitySettings: CompanionSettings {
   var renewal = RenewalPolicy()
   var syncInterval = Nanoseconds.seconds(30)
   var issueTime = Nanoseconds.milliseconds(2)
-  var callTimeout = Nanoseconds.seconds(5)
-  var backoff = Backoff(initial: .seconds(1), factorThousandths: 2_000, longest: .seconds(60), jitter: Ratio(1, 2))
   var startsCold = false
-  var storesSVIDs = true
   var rebootstraps = false
   var hasLoop = true
   var quarantine = Nanoseconds.seconds(300)
@@ -42,7 +41,9 @@ package struct IdentitySettings: CompanionSettings {
 
   var responders: Int { revocation.mode == .off ? 0 : revocation.responders }
 
-  package var hosts: [String] { (1...servers).map { "spire\($0)" } + (0..<responders).map { "responder\($0 + 1)" } }
+  package var hosts: [String] {
+    (1...Self.servers).map { "spire\($0)" } + (0..<responders).map { "responder\($0 + 1)" }
+  }
 
   package var unmetRequirement: String? {
     verifier == nil
@@ -84,7 +85,6 @@ package struct IdentitySettings: CompanionSettings {
     Key(
       "fidelity", \.fidelity, .word,
       "How certificates are simulated: `symbolic` (no cryptography) or `x509` (real certificates and validation).")
-    Key("servers", \.servers, .integer(1...7), "The number of SPIRE servers, named `spire1`, `spire2`, ….")
     Key(
       "attestation", \.attestation, .word,
       "How SPIRE agents prove their identity: `x509pop` (a node certificate) or `join_token` (a one-time token).")
@@ -112,15 +112,6 @@ package struct IdentitySettings: CompanionSettings {
     Key(
       "issue_time", \.issueTime, .duration,
       "The CPU time that a server needs to issue an SVID. The `load` fault increases it.")
-    Key(
-      "call_timeout", \.callTimeout, .wholeSeconds(from: 1),
-      "How long an agent waits for a response from a SPIRE server before it tries the next server.")
-    Key(
-      "max_backoff", \.backoff.longest, .duration(.seconds(1) ... .seconds(3_600)),
-      "The maximum retry delay after an agent's calls to all servers fail. The delay starts at 1 s and doubles.")
-    Key(
-      "store_svids", \.storesSVIDs, .flag,
-      "Whether a workload's SVID survives a host crash. The agent's SVID and the trust bundle always survive.")
     Key(
       "rebootstrap", \.rebootstraps, .flag,
       "Whether a re-attesting agent accepts a new trust bundle from a server whose root CA it does not trust.")

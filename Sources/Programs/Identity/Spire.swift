@@ -24,8 +24,8 @@ final class Deployment: Sendable {
   init(_ settings: IdentitySettings, agents: Int) {
     self.settings = settings
     self.agents = agents
-    servers = (0..<settings.servers).map { NodeID(UInt32(agents + $0)) }
-    responders = (0..<settings.responders).map { NodeID(UInt32(agents + settings.servers + $0)) }
+    servers = (0..<IdentitySettings.servers).map { NodeID(UInt32(agents + $0)) }
+    responders = (0..<settings.responders).map { NodeID(UInt32(agents + IdentitySettings.servers + $0)) }
     agentIDs = (0..<agents).map { try! settings.attestation.agentID("\($0)", in: Self.trustDomain) }
     initialRoots = RootSchedule(
       lifetime: settings.rootLifetime.wholeSeconds, backdate: settings.backdate.wholeSeconds, at: Self.start)

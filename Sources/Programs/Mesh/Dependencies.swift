@@ -18,7 +18,7 @@ public struct DependencySettings: Hashable, Sendable {
   /// Whether a request must be durably logged before the response is sent.
   package var logs = false
   /// The timeout for each call to a dependency.
-  package var timeout = Nanoseconds.milliseconds(250)
+  static let timeout = Nanoseconds.milliseconds(250)
 
   package init() {}
 }

@@ -26,21 +26,14 @@ extension HealingSettings {
     let limit = Section("The per-node rate limit for restarts, failovers and quarantines.", RemedyLimit()) {
       Key(
         "remediations", \.remedies, .integer(1...1_000),
-        "The maximum number of restarts, failovers and quarantines of one node within the `per` window.")
-      Key("per", \.window, time, "The length of the sliding window for the remediation rate limit.")
+        "The maximum number of restarts, failovers and quarantines of one node in six hours.")
     }
     let storm = Section(
-      "When to pause restarts, failovers and quarantines because many nodes need them at once.", StormRule()
+      "When to pause restarts, failovers and quarantines because three nodes need them at once.", StormRule()
     ) {
-      Key(
-        "nodes", \.nodes, .integer(2...10_000),
-        "Remediation is paused when this many nodes need a disruptive remediation at the same time.")
       Key(
         "within", \.window, time,
         "The time window for detecting an incident storm. Every disruptive remediation is delayed by this time.")
-      Key(
-        "pause", \.pause, time,
-        "How long disruptive remediations are paused after an incident storm, so that an operator can intervene.")
     }
     var loop = LoopSettings.standard
     loop.policy = .guarded
@@ -70,11 +63,6 @@ extension HealingSettings {
       Key(
         "handover", \.handover, .duration(upTo: .seconds(3_600)),
         "The CPU time needed to take over all keys of a node that leaves service.")
-      Key(
-        "election_timeout", \.rules.timing.electionTimeout, .electionTimeout,
-        "The range or distribution of the coordinator group's election timeout.")
-      Key(
-        "heartbeat", \.rules.timing.heartbeat, .positiveDuration, "The coordinator group's heartbeat interval.")
       Key(
         "interval", \.loop.intervals, .intervals(time),
         "How often the control loop runs, as a map from health mode to duration. A single duration sets the "
@@ -110,9 +98,6 @@ extension HealingSettings {
         "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
         "The virtual time that each policy decision takes. Does not apply to `none`.")
       Key(
-        "exploration", \.loop.exploration, .parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%"),
-        "The percentage of decisions that the `experience` policy makes at random.")
-      Key(
         "simulation_time", \.loop.simulationTime, time,
         "The virtual time that the `what_if` policy takes to simulate one remediation.")
       Key(
@@ -134,15 +119,10 @@ extension HealingSettings {
       Key("remediations", \.loop.remedies, .remedies(of: .mesh), "The remediation actions that nodes may use.")
         .otherwise(
           "all")
-      Key("cooldown", \.loop.cooldown, time, "The minimum time before a remediation is repeated on the same node.")
-      Key(
-        "remediation_timeout", \.loop.remedyTimeout, time,
-        "How long to wait for a remediation to take effect before trying the next.")
       Key(
         "healthy_period", \.loop.healthyPeriod, time,
         "How long a node must be healthy before it returns to service.")
     } check: { healing, fields throws(ScenarioError) in
-      try healing.rules.timing.check(fields)
       if healing.spares.count * 2 >= nodes.count, let field = fields.optional("spares") {
         throw field.mismatch(expected: "fewer than half of the \(nodes.count) nodes")
       }
@@ -152,7 +132,7 @@ extension HealingSettings {
   fileprivate static let standard = HealingSettings(
     coordinators: [], rules: Rules(timing: coordinatorTiming), loop: .standard)
 
-  /// The default Raft timing of the coordinator group. The timeouts are long because messages between the group's
+  /// The Raft timing of the coordinator group. The timeouts are long because messages between the group's
   /// members may cross several links.
   private static let coordinatorTiming: Timing = {
     do {

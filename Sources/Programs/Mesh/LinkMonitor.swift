@@ -49,6 +49,8 @@ public struct Hello: Hashable, Sendable {
 /// A failure in one direction is enough: the node that receives nothing reports the link as down, and then all nodes
 /// consider it down.
 package struct LinkMonitor: Sendable {
+  static let missedHellos: UInt8 = 3
+
   private struct LinkHealth: Hashable, Sendable {
     var isUp = true
     var heard = false
@@ -71,17 +73,13 @@ package struct LinkMonitor: Sendable {
   }
 
   private var health: ContiguousArray<LinkHealth>
-  private let missedHellos: UInt8
   /// The sequence number of the current heartbeat round. `sentAt` holds the start times of the last eight rounds.
   package private(set) var round: UInt32 = 0
   private var sentAt = ContiguousArray<Instant>(repeating: .zero, count: 8)
 
   /// Creates a monitor that considers all links up.
-  ///
-  /// - Parameter missedHellos: the number of consecutive rounds required to change a link's state.
-  package init(links: Int, missedHellos: UInt8) {
+  package init(links: Int) {
     health = ContiguousArray(repeating: LinkHealth(), count: links)
-    self.missedHellos = missedHellos
   }
 
   var hasLinks: Bool { !health.isEmpty }
@@ -145,7 +143,7 @@ package struct LinkMonitor: Sendable {
     for link in health.indices {
       health[link].streak = health[link].heard == health[link].isUp ? 0 : health[link].streak + 1
       health[link].heard = false
-      guard health[link].streak >= missedHellos else { continue }
+      guard health[link].streak >= Self.missedHellos else { continue }
       health[link].streak = 0
       health[link].isUp.toggle()
       change(link, health[link].isUp)

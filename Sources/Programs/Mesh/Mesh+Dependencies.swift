@@ -52,7 +52,7 @@ extension Mesh {
     _ target: Dependencies.Target, for job: Dependencies.Job?, at now: Instant, _ effects: inout Effects<Mesh>
   ) {
     let number = dependencies!.value.nextCall
-    let timeout = dependencies!.value.settings.timeout
+    let timeout = DependencySettings.timeout
     dependencies!.value.nextCall += 1
     dependencies!.value.calls.append(
       Dependencies.Call(number: number, target: target, due: now + timeout, job: job))

@@ -51,7 +51,7 @@ extension Mesh {
     next[.cpu] = Int64(reading.busy)
     next[.foreignLoad] = Int64(reading.busy) - Int64(reading.own)
     next[.forwarded] = Self.whole(Double(exchange(&forwarded, with: 0)) * 1e3 / elapsed)
-    next[.rerouteTime] = (settings.value.hello ?? .zero).count / 1_000 * Int64(settings.value.missedHellos)
+    next[.rerouteTime] = (settings.value.hello ?? .zero).count / 1_000 * Int64(LinkMonitor.missedHellos)
     measureRequests(&next, reading, over: elapsed)
     measureMemory(&next, reading, after: before, over: elapsed)
     if next[.foreignLoad] > next[.cpu] / 2, next[.cpu] > healing.settings.loop.limits.cpu ?? .max {

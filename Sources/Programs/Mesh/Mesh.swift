@@ -85,7 +85,7 @@ public struct Mesh: Program {
     routes = LinkState(id: id, topology: topology, settings: settings.value.routing)
     neighbors = topology.neighbors(of: id)
     let links = settings.value.hello == nil ? 0 : neighbors.count
-    linkMonitor = LinkMonitor(links: links, missedHellos: settings.value.missedHellos)
+    linkMonitor = LinkMonitor(links: links)
     serving = RequestQueue(capacity: settings.value.queue)
     registry = Registry(spares: settings.value.healing?.spares ?? [])
     dependencies = settings.value.dependencies.map { Boxed(Dependencies(id: id, settings: $0)) }
@@ -235,9 +235,7 @@ public struct Mesh: Program {
     guard let hello = settings.value.hello else { return }
     if settings.value.phi != nil {
       // A neighbor's first hello may take two rounds: one until it starts, and one for its phase.
-      let detector = PhiAccrual(
-        interval: hello, minDeviation: settings.value.phiDeviation ?? max(hello / 10, Nanoseconds(1)),
-        acceptablePause: settings.value.phiPause, at: now + hello)
+      let detector = PhiAccrual(interval: hello, minDeviation: max(hello / 10, Nanoseconds(1)), at: now + hello)
       arrivals = ContiguousArray(repeating: (detector, false), count: neighbors.count)
     }
     // The first round starts at a random time, so that different nodes do not send their hellos at the same time.

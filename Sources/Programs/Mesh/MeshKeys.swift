@@ -21,17 +21,8 @@ extension MeshSettings {
         }
       ).page("reference/mesh.md#topologies")
       Key(
-        "routes", \.weighsLatency, .word(["latency": true, "cost": false]),
-        "How routes are chosen: `latency` minimizes the link latencies from `network`, and `cost` minimizes the "
-          + "link costs from `topology`. If all latencies are equal, costs are used."
-      )
-      Key(
         "hello", \.hello, Format<Nanoseconds>.positiveDuration.orNil("none"),
         "The interval between hellos (heartbeats) to each neighbor. With `none`, every link is assumed to be up."
-      )
-      Key(
-        "missed_hellos", \.missedHellos, .integer(1...100),
-        "The number of consecutive missed heartbeats after which a link is considered down."
       )
       Key(
         "period", \.membership.period, .duration(.microseconds(1) ... .seconds(86_400)),
@@ -40,9 +31,6 @@ extension MeshSettings {
         "probe_timeout", \.membership.probeTimeout, .positiveDuration,
         "How long a node waits for a probe's ack before it starts indirect probes."
       ).otherwise("`200ms`, at most a fifth of `period`")
-      Key(
-        "indirect_probes", \.membership.proxies, .integer(0...100),
-        "The number of nodes asked to probe indirectly when a direct probe times out.")
       Key(
         "suspicion", \.membership.suspicionMultiplier, .integer(0...1_000),
         "How long a node is suspected before it is declared dead. The value is the multiplier in `suspicion_formula`."
@@ -72,15 +60,6 @@ extension MeshSettings {
           + "missing heartbeats instead of failed probes."
       )
       Key(
-        "phi_min_deviation", \.phiDeviation, .positiveDuration,
-        "The minimum standard deviation of the hello interval in the φ accrual detector."
-      ).otherwise("a tenth of `hello`")
-      Key(
-        "phi_acceptable_pause", \.phiPause, .duration,
-        "The extra heartbeat delay that the φ accrual failure detector tolerates."
-      )
-      .written { $0.phi != nil }
-      Key(
         "targets", \.membership.targetSelection, .word(["random": .random, "round_robin": .roundRobin]),
         "How probe targets are chosen: `random` picks any node, and `round_robin` probes each node once per pass."
       )
@@ -93,9 +72,6 @@ extension MeshSettings {
       Key(
         "requests", \.requests, .rate,
         "The total request rate. Each request is for a random key and arrives at a random live node.")
-      Key(
-        "requests_per_node", \.requestsPerNode, .rate,
-        "The request rate per node, as an alternative to `requests`.")
       Key(
         "traffic", \.traffic, TrafficShape.list,
         "How the request rate varies over time, as a list of traffic shapes: `daily`, `ramp`, `burst`, `random` "
@@ -153,17 +129,9 @@ extension MeshSettings {
       guard let field = fields.optional(key) else { continue }
       throw ScenarioError(at: field.keyLocation, "\(field.name) is set without 'work'; expected 'work' to be set")
     }
-    for key in ["phi_min_deviation", "phi_acceptable_pause"] where phi == nil {
-      if let field = fields.optional(key) {
-        throw field.keyError("the φ accrual detector is disabled; expected 'phi' to be set")
-      }
-    }
-    if requests != nil, let field = fields.optional("requests_per_node") {
-      throw field.keyError("'requests' is also set; remove one of the two keys")
-    }
     if let field = fields.optional("traffic"), !(1...1_000_000_000).contains(rate ?? 0) {
       throw field.keyError(
-        "no valid base rate; set 'requests' or 'requests_per_node', or use a trace of up to 1000000/s")
+        "no valid base rate; set 'requests', or use a trace of up to 1000000/s")
     }
     if let field = fields.optional("traffic"), traffic.reduce(1, { $0 * $1.highestFactor }) > 1_000 {
       throw field.keyError("the combined peak traffic multiplier is above 1000; reduce the multipliers")
@@ -206,9 +174,6 @@ extension DependencySettings {
       Key("cache", \.cache, .size(0...1_000_000_000_000), "The capacity of each node's cache of fetched data.")
       Key("entry", \.entry, .size(1...1_000_000_000), "The size of each cache entry, which holds one key's data.")
       Key("log", \.logs, .flag, "Whether a key's owner durably logs each request before it responds.")
-      Key(
-        "timeout", \.timeout, .positiveDuration,
-        "How long a node waits for an upstream node, the name service or its disk.")
     } check: { settings, fields throws(ScenarioError) in
       guard settings.upstream.isEmpty, settings.nameService != nil || settings.cache > 0,
         let field = fields.optional(settings.cache > 0 ? "cache" : "name_service")

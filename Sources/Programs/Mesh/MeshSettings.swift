@@ -20,26 +20,15 @@ public struct MeshSettings: Hashable, Sendable {
   package var shape: Shape
   /// The file from which the links of the topology (`shape`) were read, or nil if they did not come from a file.
   var shapeFile: DataFile?
-  /// Whether link costs are derived from link latencies. Has no effect if all latencies are equal.
-  var weighsLatency = true
   /// The interval between heartbeats to each neighbor; nil to disable heartbeats and assume that all links are up.
   public internal(set) var hello: Nanoseconds?
-  /// The number of consecutive missed heartbeats after which a link is considered down. Equally many received
-  /// heartbeats bring the link back up.
-  public internal(set) var missedHellos: UInt8
   public internal(set) var membership: Membership.Settings
   public internal(set) var routing: RoutingSettings
   /// The φ accrual threshold above which a silent neighbor is suspected, in thousandths; nil to detect failures
   /// with probes instead.
   package var phi: UInt64?
-  /// The φ accrual detector's minimum standard deviation (nil for 10 % of `hello`), and the grace period added to
-  /// the mean hello interval.
-  var phiDeviation: Nanoseconds?
-  var phiPause = Nanoseconds.zero
-  /// The request rate of the whole mesh, in thousandths of a request per second. `requestsPerNode` specifies the
-  /// rate per node instead; at most one of the two is set.
+  /// The request rate of the whole mesh, in thousandths of a request per second.
   package var requests: UInt64?
-  var requestsPerNode: UInt64?
   var traffic: [TrafficShape] = []
   var keys = MeshSource.defaultKeys
   /// The retry settings; nil if retries are disabled.
@@ -63,19 +52,18 @@ public struct MeshSettings: Hashable, Sendable {
 
   /// Creates mesh settings without a workload or healing.
   ///
-  /// - Precondition: all durations are positive, and `missedHellos` is at least 1.
+  /// - Precondition: all durations are positive.
   public init(
     topology: Topology, shape: Shape = .full, membership: Membership.Settings = MeshSettings.probing,
-    routing: RoutingSettings = .standard, hello: Nanoseconds? = .milliseconds(200), missedHellos: UInt8 = 3,
+    routing: RoutingSettings = .standard, hello: Nanoseconds? = .milliseconds(200),
     timeout: Nanoseconds = .seconds(2)
   ) {
-    precondition(hello.map { $0 > .zero } ?? true && timeout > .zero && missedHellos >= 1)
+    precondition(hello.map { $0 > .zero } ?? true && timeout > .zero)
     self.topology = topology
     self.shape = shape
     self.membership = membership
     self.routing = routing
     self.hello = hello
-    self.missedHellos = missedHellos
     self.timeout = timeout
   }
 
@@ -133,7 +121,7 @@ extension MeshSettings: ProgramSettings {
       .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
       .falseDeathsAtHealthy, .remedies, .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime,
       .degradedAnswers, .responseTime, .spareTime, .utility, .harm, .benefit, .utilityLost, .leaderChanges,
-      .elections, .electionTime, .electionTerms, .splitVote, .failoverTime, .leaderlessTime, .membershipChanges,
+      .elections, .electionTime, .splitVote, .failoverTime, .membershipChanges,
       .membershipChangesOpen,
     ])
 
@@ -154,7 +142,7 @@ extension MeshSettings: ProgramSettings {
   /// workload.
   var rate: UInt64? {
     let peak = traffic.lazy.compactMap(\.trace).first.map { UInt64(max($0.peak * 1e3, 1)) }
-    return requests ?? requestsPerNode.map { $0 * UInt64(topology.nodes) } ?? peak
+    return requests ?? peak
   }
 
   /// Returns the period in which requests are issued. It ends one timeout before the run does, so that the last
@@ -210,7 +198,7 @@ extension MeshSettings: ProgramSettings {
 
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Mesh> {
     var mesh = self
-    if weighsLatency { mesh.topology = topology(weightedByLatencyIn: scenario.network) }
+    mesh.topology = topology(weightedByLatencyIn: scenario.network)
     mesh.healing?.loop.nodes = topology.nodes
     mesh.healing?.loop.restartLosesClients = reconnectTime ?? .zero > .zero
     if let command = healing?.command {
@@ -231,14 +219,14 @@ extension MeshSettings: ProgramSettings {
     }
     workload?.curve = traffic.curve(within: scenario.duration, seed: seed)
     workload?.reconnectTime = reconnectTime ?? .zero
-    if requests == nil, requestsPerNode == nil { workload?.recordedTimes = traffic.recordedTimes }
+    if requests == nil { workload?.recordedTimes = traffic.recordedTimes }
     return scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
   }
 
   /// Returns the topology with link costs proportional to median round-trip times. If all round-trip times are
   /// equal, the costs are unchanged.
   private func topology(weightedByLatencyIn network: NetworkPlan) -> Topology {
-    guard network.matrix != nil || network.exceptions.contains(where: { $0.change.latency != nil }) else {
+    guard network.exceptions.contains(where: { $0.change.latency != nil }) else {
       return topology
     }
     func median(_ from: NodeID, _ to: NodeID) -> Nanoseconds { network.profile(from: from, to: to).latency.median }

@@ -38,7 +38,6 @@ struct Oracle: LoopController {
   init(of mesh: MeshSettings, in scenario: Scenario, seed: UInt64) {
     var idle = mesh
     idle.requests = nil
-    idle.requestsPerNode = nil
     idle.traffic = []
     let faults = idle.recordingWithoutRemedies(scenario, seed: seed) { true }.map {
       FaultTruth.all(in: $0, nodes: mesh.topology.nodes, until: .never)

@@ -8,7 +8,6 @@ import FaultlineRPC
 package struct RetrySettings: Hashable, Sendable {
   /// The maximum number of attempts, including the first.
   var attempts: UInt64 = 3
-  var backoff = Backoff.callDefault
   /// The amount that each new request adds to the retry budget, in millionths of a retry; nil if retries are not
   /// limited by a budget.
   var budget: Int64?
@@ -16,13 +15,10 @@ package struct RetrySettings: Hashable, Sendable {
   static let keys = Section("How failed requests are retried.", RetrySettings()) {
     Key(
       "attempts", \.attempts, .integer(1...255), "The maximum number of attempts per request, including the first.")
-    Backoff.keys(.callDefault).keys.map { $0.within(\.backoff) }
     Key(
       "budget", \.budget, .parts(decimals: 4, 0...100_000_000, "a percentage such as 10%"),
       "A node's retry budget, as a percentage of its new requests. Allows bursts of up to 10 retries."
     ).otherwise("unlimited")
-  } check: { settings, fields throws(ScenarioError) in
-    try settings.backoff.check(fields, .callDefault)
   }
 }
 
@@ -79,7 +75,7 @@ extension Mesh {
   mutating func planRetries(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard !retries!.value.unplanned.isEmpty else { return }
     for attempt in exchange(&retries!.value.unplanned, with: []) {
-      let pause = retries!.value.settings.backoff.pause(after: UInt32(attempt.request.retries - 1))
+      let pause = Backoff.callDefault.pause(after: UInt32(attempt.request.retries - 1))
       let due = context.monotonic + context.choose(.meshRetry, slot: 6, from: pause)
       let index = retries!.value.planned.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
       retries!.value.planned.insert((due, attempt), at: index)

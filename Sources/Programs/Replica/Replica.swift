@@ -46,11 +46,10 @@ public struct Replica: Program {
 
   public var details: [(name: StaticText, value: Detail)] {
     [("changes", .number(changes))] + objects.details(of: settings.objects)
-      + (settings.collects
-        ? [
-          ("tombstones", .number(UInt64(objects.tombstones))),
-          ("unconfirmed", .text(replicator.unconfirmed.map(\.name).joined(separator: " "))),
-        ] : [])
+      + [
+        ("tombstones", .number(UInt64(objects.tombstones))),
+        ("unconfirmed", .text(replicator.unconfirmed.map(\.name).joined(separator: " "))),
+      ]
   }
 
   public mutating func step(_ input: Input<Replica>, context: inout StepContext, effects: inout Effects<Replica>) {
@@ -62,7 +61,7 @@ public struct Replica: Program {
     case .request(let request, let operation): perform(operation, request, &context, &effects)
     case .message(let message, let sender): receive(message.content, from: sender, at: context.monotonic, &effects)
     case .timerFired:
-      if settings.collects, let delta = replicator.collect(at: context.monotonic) { store(delta, &effects) }
+      if let delta = replicator.collect(at: context.monotonic) { store(delta, &effects) }
       gossip(&context, &effects)
       scheduleRound(&context, &effects)
     case .writeCompleted(let token):
@@ -142,7 +141,7 @@ public struct Replica: Program {
     var span: SpanKey?
     if case .parcel(let parcel) = message.content { span = trace?.sending(parcel, to: peer, at: now, &effects) }
     effects.send(
-      ReplicaMessage(message, compressed: settings.compresses), to: Endpoint(peer),
+      ReplicaMessage(message), to: Endpoint(peer),
       after: writes == 0 ? nil : WriteToken(writes), under: span)
   }
 

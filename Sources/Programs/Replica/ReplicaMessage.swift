@@ -8,8 +8,8 @@ public struct ReplicaMessage: WireMessage, Hashable {
   private let boxed: Boxed<SyncMessage<SharedObjects>>
   private let bytes: [UInt8]
 
-  package init(_ content: SyncMessage<SharedObjects>, compressed: Bool = false) {
-    self.init(content, bytes: content.encoded(compressed: compressed))
+  package init(_ content: SyncMessage<SharedObjects>) {
+    self.init(content, bytes: content.encoded(compressed: false))
   }
 
   private init(_ content: SyncMessage<SharedObjects>, bytes: [UInt8]) {
@@ -40,10 +40,7 @@ public struct ReplicaMessage: WireMessage, Hashable {
     return message
   }
 
-  /// Hashes the uncompressed encoding, so that the digest does not depend on the zlib version.
-  public func fold(into digest: inout Digest) {
-    digest.fold(bytes: bytes.first == kind ? bytes : content.encoded(compressed: false))
-  }
+  public func fold(into digest: inout Digest) { digest.fold(bytes: bytes) }
 
   public var summary: String {
     switch content.content {

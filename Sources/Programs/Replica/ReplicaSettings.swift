@@ -14,8 +14,6 @@ public struct ReplicaSettings: Hashable, Sendable {
   /// The number of peers that a replica contacts in each gossip round.
   public internal(set) var fanout: Int
   package var replication = ReplicatorSettings()
-  /// Whether replicas garbage-collect tombstones (`collects`) and whether they compress messages (`compresses`).
-  package var collects = true, compresses = false
   /// The CRDT objects that the workload modifies.
   package var objects = SharedObject.standard
   /// The number of operations. Each is sent to a random replica, at a random time in the first half of the run.
@@ -51,16 +49,7 @@ extension ReplicaSettings: ProgramSettings {
         "The number of peers that a replica contacts in each gossip round. Must be less than the number of nodes.")
       Key(
         "deltas", \.replication.deltas, .integer(0...10_000),
-        "The number of recent deltas that a replica keeps. Peers further behind use the `catch_up` method.")
-      Key(
-        "catch_up", \.replication.catchUp, .word,
-        "How a lagging peer catches up: `digest` sends only the difference, and `state` sends the full state."
-      )
-      Key("compress", \.compresses, .flag, "Whether messages of more than 256 bytes are compressed with zlib.")
-      Key(
-        "collect", \.collects, .flag, "Whether replicas garbage-collect tombstones that all replicas have received."
-      )
-      .page("reference/crdt.md#garbage-collection")
+        "The number of recent deltas that a replica keeps. Peers further behind exchange a digest of their state.")
       Key(
         "evict_after", \.replication.evictAfter, Format<Nanoseconds>.positiveDuration.orNil("never"),
         "How long garbage collection waits for the remaining replicas after a majority has received a tombstone.")
@@ -76,10 +65,8 @@ extension ReplicaSettings: ProgramSettings {
         "The number of operations. Each is sent to a random live replica, at a random time in the first half of the run."
       )
     } check: { settings, fields throws(ScenarioError) in
-      guard let field = fields.optional("collect_after"),
-        !settings.collects || settings.replication.evictAfter != nil
-      else { return }
-      throw field.keyError("cannot be combined with 'collect: false' or 'evict_after'")
+      guard let field = fields.optional("collect_after"), settings.replication.evictAfter != nil else { return }
+      throw field.keyError("cannot be combined with 'evict_after'")
     }
   }
 

@@ -19,7 +19,7 @@ public enum Arrangement: String, Hashable, Sendable, CaseIterable {
 /// A rate limit: a loop applies at most `remedies` disruptive remediations to one node within `window`.
 public struct RemedyLimit: Hashable, Sendable {
   public package(set) var remedies = 3
-  public package(set) var window = Nanoseconds.seconds(6 * 3_600)
+  public let window = Nanoseconds.seconds(6 * 3_600)
 
   package init() {}
 }
@@ -28,9 +28,9 @@ public struct RemedyLimit: Hashable, Sendable {
 /// root cause that the remediations cannot fix. The loops then alert an operator and wait for `pause` before they
 /// act. Every disruptive remediation is delayed by `window`, so that a storm is detected in time.
 public struct StormRule: Hashable, Sendable {
-  public package(set) var nodes = 3
+  public let nodes = 3
   public package(set) var window = Nanoseconds.seconds(5)
-  public package(set) var pause = Nanoseconds.seconds(120)
+  public let pause = Nanoseconds.seconds(120)
 
   package init() {}
 }

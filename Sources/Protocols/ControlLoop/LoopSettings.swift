@@ -93,7 +93,7 @@ public struct LoopSettings: Hashable, Sendable {
   public package(set) var nodes = Int.max
   public package(set) var arrangement = Arrangement.node
   /// The fraction of decisions that the `experience` policy makes at random, in ppm.
-  public package(set) var exploration: Int64 = 100_000
+  public let exploration: Int64 = 100_000
   /// The minimum success probability that a policy assumes for any remediation, in ppm.
   public let chanceFloor: Int64 = 100_000
   /// How long the `whatIf` policy takes to simulate one remediation.

@@ -73,15 +73,17 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     return settings
   }
 
-  package static var policyKey: Key<Self> {
+  package static func policyKey(external: Section<PolicyCommand> = PolicyCommand.keys) -> Key<Self> {
     .policy(
       among: PolicyCatalog.all.filter { $0 != .whatIf }, documented: "`none`, `guarded`, `experience`",
-      \.loop.policy, \.command)
+      external: external, \.loop.policy, \.command)
   }
 
   /// The scenario keys. A section that declares more sensors or remediations must put its keys first.
+  ///
+  /// - Parameter external: the keys of an external policy.
   @KeyList<Self>
-  package static var keys: [Key<Self>] {
+  package static func keys(external: Section<PolicyCommand>) -> [Key<Self>] {
     let time = Format<Nanoseconds>.duration(.milliseconds(10) ... .seconds(86_400))
     Key("interval", \.interval, time, "How often the loop probes the members and runs a cycle.")
     Key(
@@ -100,10 +102,7 @@ package struct ClusterHealingSettings: Hashable, Sendable {
       "disable_safeguards", \.disabledSafeguards, .safeguards,
       "The safety checks to skip, in order to reproduce the mistakes of other loops."
     ).page("reference/cluster-healing.md#safeguards")
-    policyKey
-    Key(
-      "decision_latency", \.loop.thinkingTime, .duration(.zero ... .seconds(86_400)),
-      "The virtual time that each policy decision takes, rounded up to whole cycles.")
+    policyKey(external: external)
     Key(
       "cooldown", \.cooldown, time,
       "The minimum time before a remediation is repeated. It doubles with each repetition.")

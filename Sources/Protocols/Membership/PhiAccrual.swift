@@ -14,7 +14,6 @@ public struct PhiAccrual: Hashable, Sendable {
   private var weight = 1.0
   private var hasReceivedHeartbeat = false
   private let minVariance: Double
-  private let acceptablePause: Double
 
   /// Creates a detector for one sender.
   ///
@@ -23,13 +22,11 @@ public struct PhiAccrual: Hashable, Sendable {
   ///     it.
   ///   - minDeviation: the minimum standard deviation, so that a small delay does not make a very regular sender
   ///     suspect. Must be positive.
-  ///   - acceptablePause: a grace period added to the expected interval.
-  public init(interval: Nanoseconds, minDeviation: Nanoseconds, acceptablePause: Nanoseconds, at now: Instant) {
+  public init(interval: Nanoseconds, minDeviation: Nanoseconds, at now: Instant) {
     last = now
     mean = interval.seconds
     variance = interval.seconds * interval.seconds / 16
     minVariance = minDeviation.seconds * minDeviation.seconds
-    self.acceptablePause = acceptablePause.seconds
   }
 
   /// Records a heartbeat.
@@ -48,7 +45,7 @@ public struct PhiAccrual: Hashable, Sendable {
   /// Returns the suspicion level φ, using a logistic approximation of the normal distribution (Bowling et al.,
   /// 2009).
   public func phi(at now: Instant) -> Double {
-    let distance = ((now - last).seconds - mean - acceptablePause) / max(variance, minVariance).squareRoot()
+    let distance = ((now - last).seconds - mean) / max(variance, minVariance).squareRoot()
     let exponent = distance * (1.5976 + 0.070566 * distance * distance)
     return (exponent > 30 ? exponent : PortableMath.logarithm(1 + PortableMath.exponential(exponent)))
       / PortableMath.logarithm(10)

@@ -13,17 +13,16 @@ package struct PolicyCommand: Hashable, Sendable {
   package var hasFeedback = false
   /// Whether some processes are replayed alone after the run, to check that they used only their own requests.
   package var isVerified = false
-  /// Whether each process runs in a `PolicySandbox`.
-  package var isSandboxed = false
-  /// The resolved paths of the directories that are empty in the sandbox.
-  package var hiddenDirectories: [String] = []
+  /// The resolved paths of the directories that are empty in the `PolicySandbox`; nil to run without a sandbox.
+  package var hiddenDirectories: [String]?
 
   /// Returns the policy for one run. No process starts until it is called.
   ///
   /// - Parameter nodes: the node names, by node index.
   package func policy(nodes: [String]) -> Policy { Policy(ExternalPolicy(self, nodes: nodes), phases: replaces) }
 
-  package static let keys = Section(
+  /// The keys that need no support from the program that the policy heals.
+  package static let basicKeys = Section(
     "An external program that acts as the healing policy. It writes one line per JSON request.", PolicyCommand()
   ) {
     Key("command", \.words, .command, "The policy's command line, such as `[python3, planner.py]`.").required
@@ -33,6 +32,11 @@ package struct PolicyCommand: Hashable, Sendable {
     Key(
       "timeout", \.timeout, .duration(.milliseconds(1) ... .seconds(86_400)),
       "The wall-clock timeout for each response from the policy program.")
+  }
+
+  /// The keys for simulated programs, whose policies can be trained and scored.
+  package static let keys = Section(basicKeys.explanation, PolicyCommand()) {
+    basicKeys.keys
     Key(
       "feedback", \.hasFeedback, .flag,
       "Whether one process serves all loops and receives the total count of failed client requests. Intended "
@@ -43,18 +47,12 @@ package struct PolicyCommand: Hashable, Sendable {
       "Whether to replay some processes after the run, and fail if their responses depend on more than their requests."
     ).written { $0.isVerified }
     Key(
-      "sandbox", \.isSandboxed, .flag,
-      "Whether each process is isolated: it has no network, and can write only to its own `$TMPDIR`. Needs bubblewrap."
-    ).written { $0.isSandboxed }
-    Key("hide", \.hiddenDirectories, .directories, "The directories that are empty in the sandbox.")
-      .written { !$0.hiddenDirectories.isEmpty }
-  } check: { command, fields throws(ScenarioError) in
-    if !command.isSandboxed, let hide = fields.optional("hide") {
-      throw hide.keyError("the policy has no sandbox; expected 'sandbox: true'")
-    }
-    if command.isSandboxed, let reason = PolicySandbox.unavailableReason, let sandbox = fields.optional("sandbox") {
-      throw sandbox.error("this host cannot run the sandbox: \(reason)")
-    }
+      "hide", \.hiddenDirectories, .directories,
+      "The directories to hide from the policy. If set, each process runs in a sandbox: it has no network, and can "
+        + "write only to its own `$TMPDIR`. Needs bubblewrap.")
+  } check: { _, fields throws(ScenarioError) in
+    guard let hide = fields.optional("hide"), let reason = PolicySandbox.unavailableReason else { return }
+    throw hide.error("this host cannot run the sandbox: \(reason)")
   }
 }
 

@@ -7,25 +7,26 @@ extension Key {
   /// - Parameters:
   ///   - permanent: the remediations that `{always: […]}` may list; empty if the program has no such policy.
   ///   - names: the included policies, as the documentation lists them.
+  ///   - external: the keys of an external policy.
   package static func policy(
     among policies: [Policy], permanent: [Remedy] = [], documented names: String,
+    external: Section<PolicyCommand> = PolicyCommand.keys,
     _ policy: any WritableKeyPath<Settings, Policy> & Sendable,
     _ command: any WritableKeyPath<Settings, PolicyCommand?> & Sendable
   ) -> Key {
     let named: SchemaValue = ["enum": .words(policies.map(\.name))]
-    let external = PolicyCommand.keys.schema
     let list: SchemaValue = ["type": "array", "items": ["enum": .words(permanent.map(\.word))]]
     let always = ScenarioSchema.map(
       "A fixed configuration: remediations that are always in effect.", [("always", list)])
     let format = Format<(policy: Policy, command: PolicyCommand?)>(
       read: { field throws(ScenarioError) in
         if !permanent.isEmpty, field.inner("always") != nil { return (try .always(field, among: permanent), nil) }
-        if field.entries != nil { return (.guarded, try PolicyCommand.keys.read(field)) }
+        if field.entries != nil { return (.guarded, try external.read(field)) }
         let name = try field.word(of: policies.map(\.name))
         return (policies.first { $0.name == name } ?? .guarded, nil)
       },
-      write: { $0.command.map(PolicyCommand.keys.format.write) ?? $0.policy.yaml },
-      schema: ["anyOf": permanent.isEmpty ? [named, external] : [named, external, always]])
+      write: { $0.command.map(external.format.write) ?? $0.policy.yaml },
+      schema: ["anyOf": permanent.isEmpty ? [named, external.schema] : [named, external.schema, always]])
     return Key(
       "policy", format, "The remediation policy: \(names), or an external program.",
       get: { ($0[keyPath: policy], $0[keyPath: command]) },
@@ -33,7 +34,7 @@ extension Key {
         settings[keyPath: policy] = value.policy
         settings[keyPath: command] = value.command
       }
-    ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
+    ).page("how-to/policies.md").otherwise("`guarded`").listing(external)
   }
 }
 

@@ -18,10 +18,9 @@ final class PolicyProcess {
     signal(SIGPIPE, SIG_IGN)
     do {
       let environment = ["PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"]
-      let words =
-        command.isSandboxed
-        ? PolicySandbox.command(command.words, hiding: command.hiddenDirectories) : command.words
-      child = try ChildProcess(words, errors: .copied, environment: environment, isDetached: command.isSandboxed)
+      let sandboxed = command.hiddenDirectories.map { PolicySandbox.command(command.words, hiding: $0) }
+      child = try ChildProcess(
+        sandboxed ?? command.words, errors: .copied, environment: environment, isDetached: sandboxed != nil)
     } catch {
       throw PolicyError("could not be started: \(error)")
     }

@@ -100,8 +100,7 @@ public struct Call: Hashable, Sendable {
   }
 
   private func mayRetry(_ idempotency: Idempotency, _ policy: CallPolicy) -> Bool {
-    if let attempts = policy.attempts, attempt >= attempts { return false }
-    return switch policy.repeats {
+    switch policy.repeats {
     case .never: false
     case .safe: !isUncertain || idempotency != .nonIdempotent
     case .always: true

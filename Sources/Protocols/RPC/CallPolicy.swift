@@ -15,8 +15,6 @@ public struct CallPolicy: Hashable, Sendable {
   /// How long an attempt waits for its response.
   public var attemptTimeout: Nanoseconds
   public var backoff: Backoff
-  /// The maximum number of attempts of a call; nil if only its deadline limits them.
-  public var attempts: UInt32?
   public var repeats: RetryMode
   /// Whether the network delivers each message at most once. If false, a server that rejected an attempt may later
   /// accept a duplicate of it.
@@ -27,16 +25,14 @@ public struct CallPolicy: Hashable, Sendable {
 
   /// Creates a retry policy.
   ///
-  /// - Precondition: `attemptTimeout` is above zero, and `attempts` is at least one.
+  /// - Precondition: `attemptTimeout` is above zero.
   public init(
-    attemptTimeout: Nanoseconds, backoff: Backoff = .callDefault, attempts: UInt32? = nil,
-    repeats: RetryMode = .safe,
+    attemptTimeout: Nanoseconds, backoff: Backoff = .callDefault, repeats: RetryMode = .safe,
     deliversOnce: Bool = true
   ) {
-    precondition(attemptTimeout > .zero && attempts != 0)
+    precondition(attemptTimeout > .zero)
     self.attemptTimeout = attemptTimeout
     self.backoff = backoff
-    self.attempts = attempts
     self.repeats = repeats
     self.deliversOnce = deliversOnce
   }

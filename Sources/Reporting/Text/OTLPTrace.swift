@@ -57,7 +57,6 @@ package final class OTLPTrace {
     var name = events.first?.name ?? type.name
     for case .name(let other) in notes { name = other }
     json.elements { writeHead(of: span, name, type.kind, &$0) }
-    if span.context.extras.contains(.traceState) { json.member("traceState", settings.traceState.header) }
     json.array("attributes") { json in
       writeAttributes(of: span, type, &json)
       for event in events { writeAttributes(of: event, &json) }

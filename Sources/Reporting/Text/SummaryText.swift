@@ -207,8 +207,8 @@ package struct TerminalReport {
 
   /// Measures omitted from the list of single values, mostly because other sections show them.
   private static let shownElsewhere: Set<String> = [
-    // Only tables of several runs show these two.
-    "bytes_sent", "leaderless_time",
+    // Only tables of several runs show this one.
+    "bytes_sent",
     "availability", "operations_ok", "operations_failed", "operations_unknown", "messages_sent", "snapshots_taken",
     "snapshots_installed", "snapshot_bytes", "snapshot_bytes_saved", "automatic_restarts",
   ]

@@ -39,9 +39,9 @@ extension LinkChange {
     )
     Key("setup_failure", \.setupFailure, .percentage, "The percentage of connection attempts that fail.")
     Key(
-      "reconnect", \.reconnect, Backoff.keys(.connectionDefault).format,
+      "reconnect", \.reconnect, Backoff.reconnectKeys.format,
       "The backoff after failed connection attempts. Requires `setup` or `setup_failure`."
-    ).page("reference/calls.md#connections").listing(Backoff.keys(.connectionDefault))
+    ).page("reference/calls.md#connections").listing(Backoff.reconnectKeys)
   }
 }
 
@@ -110,26 +110,26 @@ extension LinkChange {
 // MARK: - Retries
 
 extension Backoff {
-  /// Returns the scenario keys of a backoff. If `max` is omitted, it scales with `initial` to preserve their
-  /// default ratio.
-  package static func keys(_ defaults: Backoff) -> Section<Backoff> {
-    Section("An exponential backoff, with delays that grow after each failure.", defaults) {
-      Key(
-        "initial", \.initial, .duration(from: .microseconds(1)),
-        "The delay before the first retry. `jitter` may shorten it.")
-      Key(
-        "factor", \.factorThousandths, .thousandths(1_000, 100_000, "a number from 1 to 100"),
-        "The factor by which the retry delay grows after each failure, from 1 to 100.")
-      Key("max", \.longest, .positiveDuration, "The maximum delay between retries.")
-      Key(
-        "jitter", \.jitter, .percentage,
-        "The maximum percentage by which each retry delay is randomly shortened.")
-    } check: { backoff, fields throws(ScenarioError) in
-      try backoff.check(fields, defaults)
-    }
+  /// The scenario keys for the range of the delays.
+  @KeyList<Backoff>
+  fileprivate static var delayKeys: [Key<Backoff>] {
+    Key(
+      "initial", \.initial, .duration(from: .microseconds(1)),
+      "The delay before the first retry. Jitter may shorten it.")
+    Key("max", \.longest, .positiveDuration, "The maximum delay between retries.")
   }
 
-  package mutating func check(_ fields: FieldReader, _ defaults: Backoff) throws(ScenarioError) {
+  fileprivate static let reconnectKeys = Section(
+    "An exponential backoff, with delays that grow after each failure.", connectionDefault
+  ) {
+    delayKeys
+  } check: { backoff, fields throws(ScenarioError) in
+    try backoff.check(fields, .connectionDefault)
+  }
+
+  /// Rejects an initial delay above the maximum. If `max` is omitted, it scales with `initial` to preserve their
+  /// default ratio.
+  fileprivate mutating func check(_ fields: FieldReader, _ defaults: Backoff) throws(ScenarioError) {
     let first = fields.optional("initial")
     let last = fields.optional("max")
     if last == nil {
@@ -156,9 +156,13 @@ extension CallPolicy {
       // With a very short operation timeout, the default is below the minimum that the parser accepts.
       .written { $0.attemptTimeout >= .microseconds(1) }
       .otherwise("a quarter of `workload.timeout`, at most `250ms`")
-      Backoff.keys(.callDefault).keys.map { $0.within(\.backoff) }
-      Key("attempts", \.attempts, .integer(1...1_000_000), "The maximum number of attempts per operation.")
-        .otherwise("unlimited")
+      Backoff.delayKeys.map { $0.within(\.backoff) }
+      Key(
+        "factor", \.backoff.factorThousandths, .thousandths(1_000, 100_000, "a number from 1 to 100"),
+        "The factor by which the retry delay grows after each failure, from 1 to 100.")
+      Key(
+        "jitter", \.backoff.jitter, .percentage,
+        "The maximum percentage by which each retry delay is randomly shortened.")
       Key(
         "repeat", \.repeats, .word,
         "Which operations are retried after a failed attempt: all (`always`), none (`never`), or only "

@@ -89,26 +89,6 @@ extension LinkChange {
   }
 }
 
-/// The one-way latency between each pair of nodes.
-package struct LatencyMatrix: Hashable, Sendable {
-  package let file: DataFile
-  private let nodes: Int
-  private let latencies: ContiguousArray<Nanoseconds>
-
-  /// Creates a matrix from latencies in row-major order, with one row per sender.
-  package init(file: DataFile, nodes: Int, latencies: ContiguousArray<Nanoseconds>) {
-    precondition(latencies.count == nodes * nodes, "the matrix must be square")
-    self.file = file
-    self.nodes = nodes
-    self.latencies = latencies
-  }
-
-  /// The latency between two hosts, or nil if they are the same host or either of them is not a cluster node.
-  subscript(from: NodeID, to: NodeID) -> Nanoseconds? {
-    from != to && from.index < nodes && to.index < nodes ? latencies[from.index * nodes + to.index] : nil
-  }
-}
-
 /// A run's network configuration: a default link profile, and overrides that are applied in order.
 @usableFromInline package struct NetworkPlan: Hashable, Sendable {
   @usableFromInline package struct Exception: Hashable, Sendable {
@@ -124,8 +104,6 @@ package struct LatencyMatrix: Hashable, Sendable {
   }
 
   @usableFromInline package var base: LinkProfile
-  /// Node-to-node latencies that override the latency in `base`.
-  package var matrix: LatencyMatrix?
   @usableFromInline package var exceptions: [Exception]
   /// Whether every message is encoded and decoded in flight. This is slower, and does not change the outcome of a run.
   @usableFromInline package var encodesMessages: Bool
@@ -140,7 +118,6 @@ package struct LatencyMatrix: Hashable, Sendable {
 
   @usableFromInline package func profile(from: NodeID, to: NodeID) -> LinkProfile {
     var profile = base
-    if let latency = matrix?[from, to] { profile.latency = .constant(latency) }
     for exception in exceptions where exception.from.contains(from) && exception.to.contains(to) {
       profile = exception.change.applied(to: profile)
     }

@@ -219,10 +219,6 @@ extension LinkChange {
         + "`wire` is slower and gives the same result."
     ).otherwise("`typed`")
     Key(
-      "latency_matrix", DataFile.schema("The CSV file that contains the latency matrix."),
-      "The one-way latencies between all nodes in milliseconds, replacing `latency`: `{file: latencies.csv}`."
-    ).page("reference/mesh.md#files")
-    Key(
       "links",
       [
         "type": "array",

@@ -11,9 +11,6 @@ extension ScenarioReader {
     plan.base = change.applied(to: .standard)
     try change.rejectContradiction(fields, over: [.standard])
     plan.encodesMessages = try fields.optional("codec")?.word(of: ["typed", "wire"]) == "wire"
-    if let matrix = fields.optional("latency_matrix") {
-      plan.matrix = try LatencyMatrix(matrix, nodes: hosts.nodes)
-    }
     var profiles = LinkKinds(plan)
     for element in try fields.optional("links")?.list(
       "a list of maps with 'from', 'to' and the settings to override")

@@ -121,7 +121,6 @@ private struct Lines {
     }
     for (key, value) in LinkChange.keys.write(base) { add(key, value, level: 1) }
     add("codec", network.encodesMessages ? "wire" : "typed", level: 1)
-    if let matrix = network.matrix { add("latency_matrix", CanonicalYAML.map(matrix.file.written), level: 1) }
     guard !network.exceptions.isEmpty else { return }
     open("links", level: 1)
     for exception in network.exceptions {

@@ -18,13 +18,6 @@ extension TelemetrySettings {
       "The trace header formats, globally or per host: `{n1: b3, n2: none, others: tracecontext}`."
     ).page("reference/telemetry.md#propagation")
     Key(
-      "header_loss", \.headerLoss, .percentage, "The percentage of spans whose trace headers are lost in transit.")
-    Key(
-      "trace_state", \.traceState, .traceState,
-      "The initial `tracestate` header of operations: `vendor=value`."
-    )
-    .written { !$0.traceState.header.isEmpty }.otherwise("none")
-    Key(
       "baggage", \.baggage, .baggage,
       "The W3C baggage attached to each operation. Its entries become attributes of every span that it reaches.")
     Key(
@@ -58,14 +51,10 @@ extension TelemetrySettings {
 
 extension TailSampler {
   fileprivate static let keys = Section(
-    "Which of the recorded traces are kept after the run.", TailSampler()
+    "Keeps only some traces after the run: violations and their linked traces, the slowest 1%, and 1% of the rest.",
+    TailSampler()
   ) {
     Key("errors", \.keepsErrors, .flag, "Whether traces with an error are kept.")
-    Key("violations", \.keepsViolations, .flag, "Whether violation spans and their linked traces are kept.")
-    Key(
-      "slowest", \.slowest, .percentage,
-      "The percentage of the slowest traces to keep, per root span type.")
-    Key("ratio", \.ratio, .percentage, "The percentage of traces to keep when no other tail sampling rule matches.")
   }
 }
 
@@ -182,16 +171,6 @@ extension Format<TelemetrySettings.Propagation> {
       return hosts.isEmpty ? others : CanonicalYAML.map(hosts + [("others", others)])
     },
     schema: ["anyOf": [list.schema, ["type": "object", "additionalProperties": list.schema]]])
-}
-
-extension Format<TraceState> {
-  fileprivate static let traceState = Format(
-    read: { field throws(ScenarioError) in
-      let expected = "up to 32 members such as vendor=value, comma-separated and with unique lowercase keys"
-      guard let state = TraceState(try field.text(expected)) else { throw field.mismatch(expected: expected) }
-      return state
-    },
-    write: { CanonicalYAML.quoted($0.header) }, schema: ["type": "string"])
 }
 
 extension Format<Baggage> {

@@ -39,11 +39,8 @@ extension Scenario.Mark {
     },
     Scenario.Mark("process_crashed", "A fault crashed a process.") { $0.incidents.crashes - $0.incidents.exits },
     Scenario.Mark("process_exited", "A process exited, for example after a failed write.") { $0.incidents.exits },
-    Scenario.Mark("process_paused", effect: .processesPaused, "A fault paused a process."),
-    Scenario.Mark("input_delayed", effect: .inputsDelayed, "An input was delayed by a paused or busy process."),
     Scenario.Mark("message_lost", dropped: .loss, "A message was lost on a network link."),
     Scenario.Mark("message_cut", dropped: .cut, "A message was dropped by a partition or a severed link."),
-    Scenario.Mark("message_held", effect: .messagesHeld, "A message was held until the end of a fault."),
     Scenario.Mark("message_duplicated", "A link delivered a message twice.") { $0.messages.duplicated },
     Scenario.Mark("message_corrupted", dropped: .corrupted, "A message arrived corrupted and was dropped."),
     Scenario.Mark(
@@ -53,7 +50,6 @@ extension Scenario.Mark {
     Scenario.Mark("sync_lost", "A disk sync reported success although the data was not durable.") {
       $0.incidents.syncsLost
     },
-    Scenario.Mark("sync_stalled", effect: .syncsStalled, "A sync waited for a stalled disk."),
     Scenario.Mark("write_misdirected", "A disk stored a write at the wrong location.") {
       $0.incidents.writesMisdirected
     },
@@ -61,13 +57,7 @@ extension Scenario.Mark {
     Scenario.Mark("damage_found", "A process found a corrupted or misplaced disk record at startup.") {
       $0.incidents.damageFound
     },
-    Scenario.Mark("disk_wiped", effect: .disksWiped, "A fault replaced a disk with an empty one."),
-    Scenario.Mark("clock_changed", effect: .clocksChanged, "A fault changed a clock."),
   ]
-
-  private init(_ name: String, effect: FaultRecord.Effect, _ explanation: String) {
-    self.init(name, explanation) { $0.faults.reduce(0) { $0 + $1.effects[effect.rawValue] } }
-  }
 
   private init(_ name: String, dropped reason: DropReason, _ explanation: String) {
     self.init(name, explanation) { $0.messages.dropped[reason.rawValue] }

@@ -17,35 +17,28 @@ extension Function {
 /// test.
 package struct Bank: Workload {
   private static let initial: Int64 = 10
+  private static let accounts: UInt64 = 8
 
-  private var accounts: UInt64 = 8
   /// Whether a balance may be below zero.
   package var allowsNegativeBalances = false
   /// The expected sum of all balances, or nil to derive it from the history.
   package var total: Int64?
 
   package var name: String { "bank" }
-  package var keys: [Key<Self>] {
-    [
-      Key(
-        "accounts", \.accounts, .integer(2...1_000),
-        "The number of accounts in the `bank` workload. Each account starts with a balance of 10.")
-    ]
-  }
   package var functions: [Function] { [.transfer, .readBalances] }
   package var needsFinalReads: Bool { true }
 
   package func finalReads(after operations: UInt64) -> [Operation] {
     [
       Operation(
-        .readBalances, value: .map(["accounts": .integer(Int64(accounts)), "initial": .integer(Self.initial)]))
+        .readBalances, value: .map(["accounts": .integer(Int64(Self.accounts)), "initial": .integer(Self.initial)]))
     ]
   }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
     guard choices.draw(for: number, 0, below: 2) == 0 else { return finalReads[0] }
-    let from = choices.draw(for: number, 1, below: accounts)
-    let to = (from + 1 + choices.draw(for: number, 2, below: accounts - 1)) % accounts
+    let from = choices.draw(for: number, 1, below: Self.accounts)
+    let to = (from + 1 + choices.draw(for: number, 2, below: Self.accounts - 1)) % Self.accounts
     let amount = 1 + choices.draw(for: number, 3, below: 5)
     let members = ["from": from, "to": to, "amount": amount, "initial": UInt64(Self.initial)]
     return Operation(.transfer, value: .map(members.mapValues { .integer(Int64($0)) }))

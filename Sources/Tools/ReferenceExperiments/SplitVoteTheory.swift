@@ -67,7 +67,6 @@ package struct SplitVoteTheory: Hashable, Sendable {
     let disk = scenario.disks.base
     let never = Distribution.constant(.zero)
     return isReliable && link.reordering.isZero && link.bandwidth == nil && scenario.network.exceptions.isEmpty
-      && scenario.network.matrix == nil
       && disk.write == never && disk.sync == never && disk.failure.isZero && scenario.disks.exceptions.isEmpty
       && scenario.clocks == .init(base: .exact) && scenario.choices.isEmpty && scenario.schedule == .plan(.earliest)
   }

@@ -123,15 +123,10 @@ struct AuthenticatedLinkTests {
     #expect(try run("root-overlap", ("faults", faults)).verdict == .inconclusive)
   }
 
-  @Test(
-    "A host that restarts during an outage has service only if it has stored its SVID", .slow,
-    arguments: [true, false])
-  func restart(stores: Bool) throws {
+  @Test("A host that restarts during an outage has service, because it has stored its SVID", .slow)
+  func restart() throws {
     let faults = "[{at: 1m, for: 5m, crash: [spire1, spire2, spire3]}, {at: 2m, restart: n1}]"
-    #expect(
-      try
-        (run("root-overlap", ("faults", faults), ("identity.store_svids", "\(stores)")).greatest("wrongly_refused")
-        == 0) == stores)
+    #expect(try run("root-overlap", ("faults", faults)).greatest("wrongly_refused") == 0)
   }
 
   @Test("Agents back off if the servers reject newly issued SVIDs", .slow)

@@ -41,16 +41,6 @@ struct MeasureTests {
     let failovers = try Self.figures(.failoverTime, result).values
     // No other server campaigns until the shortest election timeout, 150 ms, has passed since the last heartbeat.
     #expect(failovers.count == 1 && failovers[0] > 120e6, "\(failovers)")
-    #expect(try Self.figures(.leaderlessTime, result).values == failovers)
-  }
-
-  @Test("Time with a leader but no running followers counts as leaderless")
-  func noFollowers() throws {
-    let result = try Self.run(
-      program: "raft-kv, raft: {check_quorum: false, initial_state: {leader: n1}}",
-      workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s}",
-      faults: "[{at: 5s, for: 10s, crash: [n2, n3]}]")
-    #expect((9.9e9...11e9).contains(try Self.figures(.leaderlessTime, result).values[0]))
   }
 
   @Test("`converges` is violated if all disks are wiped")

@@ -157,6 +157,5 @@ struct ServiceTests {
     #expect(times.count == 2)
     // It starts when the leader is isolated, although the leader steps down a second later.
     #expect(times.allSatisfy { (0.9e9...4e9).contains($0) }, "\(times)")
-    #expect(Self.value(.leaderlessTime, result) == times.reduce(0, +))
   }
 }

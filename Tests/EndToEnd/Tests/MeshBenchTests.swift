@@ -105,7 +105,7 @@ struct MeshBenchTests {
   @Test("The clients of a stopped node lose their requests until they reconnect", .slow)
   func reconnect() throws {
     func availability(_ time: String) throws -> Double {
-      try MeshRun(Self.crash, ".healing=off", ".reconnect=\(time)").measure("availability")
+      try MeshRun(Self.crash, ".healing=off", "cluster.mesh.reconnect=\(time)").measure("availability")
     }
     // One client in six, for half of the run. One in six of those requests would have failed anyway.
     let expected = 100.0 / 6 / 2 * 5 / 6
@@ -115,8 +115,8 @@ struct MeshBenchTests {
   @Test("Expired addresses go wrong, and more often if their lifetime is short", .slow)
   func expiredAddresses() throws {
     let results = try ["24h", "60s", "5s"].map { lifetime in
-      let dependencies = "{upstream: [n2], name_service: n6, ttl: 5s, address_lifetime: \(lifetime)}"
-      return try MeshRun(Self.crash, ".dependencies=\(dependencies)", ".healing.policy={always: [degrade]}")
+      let dependencies = ".dependencies={upstream: [n2], name_service: n6, ttl: 5s, address_lifetime: \(lifetime)}"
+      return try MeshRun(Self.crash, dependencies, ".healing.policy={always: [degrade]}")
         .measure("utility")
     }
     #expect(results[0] > results[1] + 3 && results[1] > results[2] + 3, "\(results)")
@@ -196,15 +196,12 @@ struct MeshBenchTests {
     #expect(try run.measure("messages_sent") == MeshRun(".topology=ring").measure("messages_sent"))
   }
 
-  @Test(
-    "Routes avoid the slow link of a latency matrix, unless they follow the costs", .slow,
-    arguments: ["latency", "cost"])
-  func latencies(routes: String) throws {
-    let rows = (0..<6).map { from in (0..<6).map { from + $0 == 1 ? "200" : "2" }.joined(separator: ",") }
+  @Test("Routes avoid a slow link", .slow)
+  func latencies() throws {
     let run = try MeshRun(
-      "network.latency_matrix={file: matrix.csv}", ".routes=\(routes)", ".work=1ms", ".healing=off",
-      files: ["matrix.csv": rows.joined(separator: "\n")])
-    #expect(try (run.measure("client_latency", "max") < 5e7) == (routes == "latency"))
+      "network.latency=2ms", "network.links=[{from: [n1, n2], to: [n1, n2], latency: 200ms}]", ".work=1ms",
+      ".healing=off")
+    #expect(try run.measure("client_latency", "max") < 5e7)
   }
 
   @Test(
@@ -218,7 +215,6 @@ struct MeshBenchTests {
         "data:4:1: found an edge with the endpoint '9'"
       ),
       (".topology={file: data}", String(graphML.dropLast(10)), "data:10:1: found the end of the file"),
-      ("network.latency_matrix={file: data}", "0,1\n1,0\n", "data:2:1: found 2 rows"),
       (".topology={file: other}", "", "other: cannot open the file"),
     ])
   func badFile(setting: String, text: String, words: String) throws {

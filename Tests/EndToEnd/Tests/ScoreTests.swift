@@ -77,7 +77,7 @@ struct ScoreTests {
   func hiddenFile() throws {
     try Tool.within { directory in
       try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
-      let policy = "cluster.mesh.healing.policy={command: [cat], sandbox: true, hide: [small.yaml]}"
+      let policy = "cluster.mesh.healing.policy={command: [cat], hide: [small.yaml]}"
       let result = try Tool.run(["run", "small.yaml", "--set", policy], in: directory)
       #expect(result.status == 65 && result.text.contains("expected a directory"), "\(result.text)")
     }

@@ -29,7 +29,6 @@ struct SecurityTests {
       ("cluster.nodes+cluster: [1, {nodes: 3, program: mesh}]", "expected 'server'"),
       ("cluster.server.mounts: /home", "/home is outside"), ("cluster.server.allow_volumes: /", "/ is outside"),
       ("client: {image: /usr}", "/usr is outside"), ("images: {a: './up/..:tag'}", "symlinks can be resolved"),
-      ("network: {latency_matrix: {file: up/passwd}}", "/etc/passwd is outside"),
       ("variables: {dotenv: /etc/passwd}", "/etc/passwd is outside"),
       ("sweep: {vary: {cluster.server.directory: [/etc]}}", "/etc is outside"),
       ("sweep: {vary: {cluster.server.allow_volumes: [/]}, point: 0}", "/ is outside"),

@@ -21,7 +21,7 @@ struct MeshCheckerTests {
       let links = [Edge(NodeID(0), NodeID(1)), Edge(NodeID(1), NodeID(2))]
       var plain = MeshSettings(
         topology: try Topology(nodes: 3, shape: .listed(links)), membership: .standard, routing: .standard,
-        hello: .milliseconds(100), missedHellos: 2, timeout: .seconds(1))
+        hello: .milliseconds(100), timeout: .seconds(1))
       change(&plain)
       checker = MeshChecker(nodes: 3, healing: plain.healing)
       let settings = Boxed(plain)

@@ -356,7 +356,7 @@ struct ClientTests {
 
   @Test("A client limited to one attempt does not retry when its session expires")
   func expiredOnLastAttempt() {
-    var client = Self.with { $0.attempts = 1 }
+    var client = Self.with { $0.repeats = .never }
     client.step(.request(RequestID(0), Self.write))
     client.hear(.sessionOpened(SessionResponse(requestID: RequestID(0), session: 2, leader: nil)), from: 0)
     let expired = KVResponse(request: RequestID(0), attempt: 1, answer: .expired)

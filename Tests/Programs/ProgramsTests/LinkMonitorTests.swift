@@ -6,7 +6,7 @@ import Testing
 struct LinkMonitorTests {
   /// One end of a link, which receives hellos from the other end.
   struct End {
-    var watch = LinkMonitor(links: 1, missedHellos: 3)
+    var watch = LinkMonitor(links: 1)
     var now = Instant.zero
 
     mutating func hear(_ numbers: UInt32..., missed: UInt8 = 0) {

@@ -13,7 +13,7 @@ struct MeshTests {
     return Boxed(
       MeshSettings(
         topology: try Topology(nodes: 4, shape: .listed(links)), membership: .standard, routing: .standard,
-        hello: hello, missedHellos: 3, timeout: .seconds(1)))
+        hello: hello, timeout: .seconds(1)))
   }
 
   static func node(_ id: UInt32, hello: Nanoseconds? = .milliseconds(100)) throws -> ProgramHarness<Mesh> {

@@ -231,9 +231,8 @@ struct ReplicaTests {
       .parcel(.init(incarnation: 3, number: seed, receiver: 2, state: node.program.replicator.snapshot)),
       .acknowledgement(number: seed, of: 1), .digestRequest, .digest([1, 2, 3]),
     ]
-    let plain =
+    let messages =
       sends(node.step(.timerFired(TimerID(0)))).map(\.message) + contents.map { Self.message($0, from: 1) }
-    let messages = plain + plain.map { ReplicaMessage($0.content, compressed: true) }
     for message in messages {
       var writer = WireWriter()
       message.encode(into: &writer)

@@ -48,11 +48,16 @@ struct AdviceTests {
     "The experience policy prefers actions that worked; the playbook policy ignores history",
     arguments: [Policy.playbook, .experience])
   func experience(policy: Policy) {
-    var harness = unhealthy { ($0.policy, $0.exploration) = (policy, 0) }
-    harness.context.experience[.runaway, .restart] = .init(tries: 100, successes: 50, milliseconds: 500_000)
-    harness.context.experience[.runaway, .failover] = .init(tries: 5, successes: 5, milliseconds: 15_000)
-    harness.run(for: s(3))
-    #expect(harness.actions == [policy == .playbook ? .restart : .failover])
+    var experience = Experience()
+    experience[.runaway, .restart] = .init(tries: 100, successes: 50, milliseconds: 500_000)
+    experience[.runaway, .failover] = .init(tries: 5, successes: 5, milliseconds: 15_000)
+    let settings = settings { $0.policy = policy }
+    var advisor = Advisor()
+    var draws = SeededRandom(1)
+    for node in 0..<200 as Range<UInt32> { advisor.take(question(node), settings, at: .zero) }
+    let answers = advisor.answer(at: .zero, experience, settings) { draws.draw(below: $0) }
+    // One decision in twenty explores the other remediation.
+    #expect(answers.count { $0.advice == .act(policy == .playbook ? .restart : .failover) } > 170)
   }
 
   @Test("A remediation that always failed keeps a score, and is still explored occasionally")
@@ -180,9 +185,9 @@ struct AdviceTests {
   @Test("The restart limit includes restarts of earlier incarnations until they expire")
   func limit() {
     var limit = RemedyLimit()
-    (limit.remedies, limit.window) = (2, s(1_000))
+    limit.remedies = 2
     var harness = unhealthy { $0.limit = limit }
-    harness.loop.remember(.restart, at: t(-500))
+    harness.loop.remember(.restart, at: t(500) - limit.window)
     harness.run(for: s(450))
     #expect(harness.actions == [.restart] && handOvers(harness) == [.limit])
     harness.run(for: s(200))

@@ -45,8 +45,7 @@ struct LifeguardTests {
 
   @Test("φ is 1 at the 90th percentile of heartbeat intervals, and grows more slowly with jitter")
   func phi() {
-    var regular = PhiAccrual(
-      interval: .seconds(1), minDeviation: .milliseconds(500), acceptablePause: .zero, at: .zero)
+    var regular = PhiAccrual(interval: .seconds(1), minDeviation: .milliseconds(500), at: .zero)
     var irregular = regular
     for second in 1...200 as ClosedRange<Int64> {
       regular.hear(at: .zero + .seconds(second))
@@ -57,12 +56,10 @@ struct LifeguardTests {
   }
 
   @Test(
-    "A regular sender is suspected quickly, unless the minimum deviation or acceptable pause is large",
-    arguments: [(10, 0, true), (500, 0, false), (10, 3_000, false)] as [(Int64, Int64, Bool)])
-  func phiKeys(deviation: Int64, pause: Int64, isSuspected: Bool) {
-    var detector = PhiAccrual(
-      interval: .seconds(1), minDeviation: .milliseconds(deviation), acceptablePause: .milliseconds(pause),
-      at: .zero)
+    "A regular sender is suspected quickly, unless the minimum deviation is large",
+    arguments: [(10, true), (500, false)] as [(Int64, Bool)])
+  func minDeviation(deviation: Int64, isSuspected: Bool) {
+    var detector = PhiAccrual(interval: .seconds(1), minDeviation: .milliseconds(deviation), at: .zero)
     for second in 1...200 as ClosedRange<Int64> { detector.hear(at: .zero + .seconds(second)) }
     #expect((detector.phi(at: .zero + .milliseconds(201_500)) > 8) == isSuspected)
   }

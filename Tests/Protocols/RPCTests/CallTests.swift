@@ -95,20 +95,6 @@ struct CallTests {
     #expect(call.isUncertain == (failure == .closed || failure == .timedOut))
   }
 
-  @Test("A call gives up after the maximum number of attempts")
-  func attempts() {
-    var policy = Self.policy
-    policy.attempts = 3
-    var call = Call(deadline: Self.now + .seconds(1))
-    var ends: [Call.Next] = []
-    for _ in 0..<3 {
-      call.beginAttempt(at: Self.now, policy)
-      ends.append(call.fail(.timedOut, .deduplicated, policy))
-      if ends.last == .backOff { call.backOff(until: Self.now) }
-    }
-    #expect(ends == [.backOff, .backOff, .giveUp])
-  }
-
   @Test("Redirects are followed immediately, with a backoff after every third in a row")
   func redirects() {
     var call = Self.begun()

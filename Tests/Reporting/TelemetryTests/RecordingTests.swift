@@ -35,7 +35,7 @@ struct RecordingTests {
     let changed = try scenario(
       """
       {sampler: {parent_based: {root: {by_name: {put: {rate: 5/s}, others: {ratio: 0.5%}}}, local_sampled: always_off}},
-        tail: {slowest: 2%}, propagation: {n1: [b3, baggage], c1: none}, header_loss: 5%, trace_state: a=1, baggage: {k: 'v, w'},
+        tail: {errors: false}, propagation: {n1: [b3, baggage], c1: none}, baggage: {k: 'v, w'},
         interval: 250ms, series_limit: 2, histograms: exponential}
       """)
     #expect(try ScenarioReader.read(text: ScenarioWriter.yaml(changed), file: "s.yaml") == changed)
@@ -47,7 +47,7 @@ struct RecordingTests {
     arguments: [
       "{sampler: sometimes}", "{sampler: {by_name: {raft.elect: always_on}}}", "{sampler: {rate: 0/s}}",
       "{propagation: jaeger}",
-      "{propagation: {n9: b3}}", "{interval: 100500us}", "{interval: 1ms}", "{trace_state: A=1}",
+      "{propagation: {n9: b3}}", "{interval: 100500us}", "{interval: 1ms}",
       "{baggage: {a b: c}}",
     ])
   func bad(telemetry: String) { #expect(throws: ScenarioError.self) { try scenario(telemetry) } }
@@ -74,9 +74,9 @@ struct RecordingTests {
 
   @Test("Propagating contexts in headers gives the same traces as passing them directly")
   func headers() throws {
-    let common = "sampler: {parent_based: {root: {ratio: 50%}}}, trace_state: a=1, baggage: {k: v}"
+    let common = "sampler: {parent_based: {root: {ratio: 50%}}}, baggage: {k: v}"
     let direct = try run("{\(common)}").traces
-    #expect(direct.spans.contains { $0.key.type == .append && $0.context.extras == [.traceState, .baggage] })
+    #expect(direct.spans.contains { $0.key.type == .append && $0.context.extras == .baggage })
     #expect(try run("{\(common), propagation: [baggage, tracecontext]}").traces == direct)
   }
 
@@ -95,22 +95,12 @@ struct RecordingTests {
     #expect(times.min() == .milliseconds(7) && times.contains { $0 > .milliseconds(10) })
   }
 
-  @Test("Header loss breaks the same fraction of traces")
-  func loss() throws {
-    let reads = try run("{header_loss: 25%}").traces.spans.filter { $0.key.type == .read }
-    #expect((18...32).contains(reads.count { $0.parent == 0 } * 100 / reads.count))
-    let sampled = try run("{header_loss: 25%, sampler: {ratio: 30%}}").traces.spans.filter { $0.key.type == .read }
-    #expect(sampled.count > 50 && Set(sampled).isSubset(of: reads))
-  }
-
   @Test("Tail sampling keeps whole traces for each criterion, and no exemplar points to a dropped trace")
   func tail() throws {
     let result = try Run(scenario("{}", faults: Self.partition)).perform()
     let all = result.recording.traces.spans
-    func kept(errors: Bool = false, violations: Bool = false, slowest: Int = 0, ratio: Int = 0) throws -> [Span] {
-      let run = try run(
-        "{tail: {errors: \(errors), violations: \(violations), slowest: \(slowest)%, ratio: \(ratio)%}}",
-        faults: Self.partition)
+    func kept(errors: Bool) throws -> [Span] {
+      let run = try run("{tail: {errors: \(errors)}}", faults: Self.partition)
       let ids = Set(run.traces.spans.map(\.context.trace))
       #expect(run.traces.spans == all.filter { ids.contains($0.context.trace) })
       #expect(ids.isSuperset(of: run.metrics.series.flatMap(\.histograms).compactMap(\.exemplar?.span.trace)))
@@ -119,11 +109,13 @@ struct RecordingTests {
     func times(_ spans: [Span]) -> [Nanoseconds] { spans.map { $0.end - $0.start }.sorted() }
     let operations = all.filter { $0.key.type == .operation }
     let failed = Set(all.filter { $0.status.failure != nil }.map(\.context.trace))
-    #expect(try kept().isEmpty)
-    #expect(try kept(errors: true) == operations.filter { failed.contains($0.context.trace) })
-    #expect(try kept(violations: true).contains { $0.key.number == result.explanation?.culprit.number })
-    #expect(try times(kept(slowest: 10)) == times(operations).suffix((operations.count + 9) / 10))
-    #expect((15...25).contains(try kept(ratio: 20).count * 100 / operations.count))
+    let sample = try kept(errors: false)
+    #expect(sample.contains { $0.key.number == result.explanation?.culprit.number })
+    let percent = (operations.count + 99) / 100
+    #expect(times(sample).suffix(percent) == times(operations).suffix(percent))
+    #expect((percent + 4...4 * percent).contains(sample.count), "about one in a hundred others is kept")
+    #expect(
+      try kept(errors: true) == operations.filter { failed.contains($0.context.trace) || sample.contains($0) })
   }
 
   // MARK: Metrics

@@ -32,9 +32,6 @@ import Testing
   @Test func `all healing settings are read correctly`() throws {
     let healing = try #require(try mesh(Texts.healing).mesh.healing)
     #expect(healing.coordinators == [NodeID(0), NodeID(1), NodeID(4)])
-    #expect(
-      healing.rules.timing
-        == (try Timing(electionTimeout: .milliseconds(900), .milliseconds(1_500), heartbeat: .milliseconds(100))))
     var expected = LoopSettings.standard
     expected.policy = .guarded
     (expected.healthyInterval, expected.degradedInterval) = (.seconds(10), .seconds(5))
@@ -42,7 +39,7 @@ import Testing
     (expected.limits.cpu, expected.limits.memory, expected.limits.queue) = (800_000, 705_000, 600_000)
     (expected.limits.loss, expected.limits.latency) = (10_001, 250_000_000)
     expected.remedies = [.release, .restart, .failover]
-    (expected.healthyPeriod, expected.cooldown, expected.remedyTimeout) = (.seconds(5), .seconds(20), .seconds(10))
+    expected.healthyPeriod = .seconds(5)
     #expect(healing.loop == expected)
   }
 

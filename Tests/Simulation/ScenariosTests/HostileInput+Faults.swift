@@ -330,7 +330,7 @@ extension HostileInput {
     .init(
       "a mistyped measure",
       expect("[{measure: election, at_most: 5}]"),
-      "5:20: expect.measure: found 'election'; expected client_latency, operations_ok, operations_failed, operations_unknown, availability, unavailability, recovery_time, agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, leaderless_time, lost_writes, election_time, election_terms, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes, snapshot_bytes_saved, spread_time, lost_changes, tombstones, collected_tombstones, evictions, changed_by_eviction, detection_time, false_deaths, diagnosis_time, heal_time, heal_rate, false_alarms, wrong_actions, thrash, incidents_open, lessons_missing, healing_messages, healing_bytes, false_deaths_of_healthy, false_deaths_at_healthy, remedies, remedies_per_incident, repeated_remedies, hand_overs, hand_over_time, degraded_answers, response_time, spare_time, utility, harm, benefit, utility_lost, messages_per_operation, automatic_restarts, majority_unavailability, repair_time, time_without_redundancy, replacements, refused_remedies, messages_refused, wrongly_refused, wrongly_accepted, lockout_time, exposure_time, svid_renewals, renewal_time, renewal_peak, revocations, reattestations or peer_quarantines; did you mean 'elections'?"
+      "5:20: expect.measure: found 'election'; expected client_latency, operations_ok, operations_failed, operations_unknown, availability, unavailability, recovery_time, agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, lost_writes, election_time, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes, snapshot_bytes_saved, spread_time, lost_changes, tombstones, collected_tombstones, evictions, changed_by_eviction, detection_time, false_deaths, diagnosis_time, heal_time, heal_rate, false_alarms, wrong_actions, thrash, incidents_open, lessons_missing, healing_messages, healing_bytes, false_deaths_of_healthy, false_deaths_at_healthy, remedies, remedies_per_incident, repeated_remedies, hand_overs, hand_over_time, degraded_answers, response_time, spare_time, utility, harm, benefit, utility_lost, messages_per_operation, automatic_restarts, majority_unavailability, repair_time, time_without_redundancy, replacements, refused_remedies, messages_refused, wrongly_refused, wrongly_accepted, lockout_time, exposure_time, svid_renewals, renewal_time, renewal_peak, revocations, reattestations or peer_quarantines; did you mean 'elections'?"
     ),
     .init(
       "an unknown statistic",
@@ -348,12 +348,12 @@ extension HostileInput {
     .init(
       "a measure that needs a workload",
       expect("[{measure: availability, at_least: 99%}]"),
-      "5:20: 'availability' needs a workload, which the scenario does not define; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, leaderless_time, election_time, election_terms, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
+      "5:20: 'availability' needs a workload, which the scenario does not define; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, election_time, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
     ),
     .init(
       "a measure of another program",
       expect("[{measure: spread_time, at_most: 5s}]"),
-      "5:20: 'spread_time' is not measured for the program 'raft-kv'; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, leaderless_time, election_time, election_terms, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
+      "5:20: 'spread_time' is not measured for the program 'raft-kv'; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, election_time, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
     ),
     .init(
       "a workload for gossip",

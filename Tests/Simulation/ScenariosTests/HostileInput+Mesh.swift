@@ -129,16 +129,6 @@ extension HostileInput {
       healing("{coordinators: []}"),
       "4:82: cluster.mesh.healing.coordinators: found an empty list; expected a node name or a list of names"),
     .init(
-      "a council that elects for ever",
-      healing("{election_timeout: 2s..1s}"),
-      "4:86: cluster.mesh.healing.election_timeout: found '2s..1s'; expected a range whose lower bound is below its upper bound"
-    ),
-    .init(
-      "a council whose heartbeat is too slow",
-      healing("{heartbeat: 1s}"),
-      "4:79: cluster.mesh.healing: the heartbeat, 1s, is not shorter than the shortest election timeout, 1s; use a shorter heartbeat"
-    ),
-    .init(
       "a control loop interval of zero",
       healing("{interval: 0s}"),
       "4:78: cluster.mesh.healing.interval: found '0s'; expected a duration above 0"),
@@ -193,14 +183,6 @@ extension HostileInput {
       healing("{remediations: restart}"),
       "4:82: cluster.mesh.healing.remediations: found 'restart'; expected a list of remediation actions, such as [restart]"
     ),
-    .init(
-      "a remedy that cools down for two days",
-      healing("{cooldown: 2d}"),
-      "4:78: cluster.mesh.healing.cooldown: found '2d'; expected a duration from 1ms to 1d"),
-    .init(
-      "no patience",
-      healing("{remediation_timeout: 0s}"),
-      "4:89: cluster.mesh.healing.remediation_timeout: found '0s'; expected a duration above 0"),
     .init(
       "a node that is well for less than nothing",
       healing("{healthy_period: -1s}"),
@@ -359,7 +341,7 @@ extension HostileInput {
     .init(
       "a measure of healing for raft-kv",
       expect("[{measure: wrong_actions, at_most: 5}]"),
-      "5:20: 'wrong_actions' is not measured for the program 'raft-kv'; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, leaderless_time, election_time, election_terms, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
+      "5:20: 'wrong_actions' is not measured for the program 'raft-kv'; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, election_time, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
     ),
   ]
 }

@@ -5,11 +5,11 @@ extension HostileInput {
   static let retries: [HostileInput] = [
     .init(
       "a retry that is no map", retry("true"),
-      "5:30: workload.retry: found 'true'; expected a map with timeout, initial, factor, max, jitter, attempts or repeat"
+      "5:30: workload.retry: found 'true'; expected a map with timeout, initial, max, factor, jitter or repeat"
     ),
     .init(
       "a retry with an unknown key", retry("{backoff: 1s}"),
-      "5:31: unknown key 'backoff' in workload.retry; expected timeout, initial, factor, max, jitter, attempts or repeat"
+      "5:31: unknown key 'backoff' in workload.retry; expected timeout, initial, max, factor, jitter or repeat"
     ),
     .init(
       "a pause of nothing", retry("{initial: 0s}"),
@@ -31,9 +31,6 @@ extension HostileInput {
     .init(
       "a jitter of more than all", retry("{jitter: 101%}"),
       "5:39: workload.retry.jitter: found '101%'; expected a percentage from 0% to 100%"),
-    .init(
-      "no attempt at all", retry("{attempts: 0}"),
-      "5:41: workload.retry.attempts: found '0'; expected a whole number from 1 to 1000000"),
     .init(
       "a word that says nothing of repeating", retry("{repeat: sometimes}"),
       "5:39: workload.retry.repeat: found 'sometimes'; expected never, safe or always"),
@@ -61,7 +58,7 @@ extension HostileInput {
       "5:11: network.reconnect: streams connect instantly by default; also set 'setup' or 'setup_failure'"),
     .init(
       "attempts of a host", section("network: {setup: 1ms, reconnect: {attempts: 3}}\n"),
-      "5:35: unknown key 'attempts' in network.reconnect; expected initial, factor, max or jitter"),
+      "5:35: unknown key 'attempts' in network.reconnect; expected initial or max"),
     .init(
       "a connection setting for one kind of message",
       section(

@@ -77,10 +77,10 @@ extension HostileInput {
       expect("[{measure: elections, at_most: 5}, {sometimes: split_votes}]"),
       "5:56: expect.sometimes: found 'split_votes'; expected election_won, leader_deposed, leader_crashed, "
         + "split_vote, log_truncated, snapshot_taken, snapshot_installed, membership_changed, leadership_transferred, repair_finished, read_during_leader_change, lease_expired, session_expired, "
-        + "duplicate_request, version_refused, overloaded, process_crashed, process_exited, process_paused, input_delayed, "
-        + "message_lost, message_cut, message_held, message_duplicated, message_corrupted, message_filtered, "
-        + "queue_full, sync_failed, sync_lost, sync_stalled, write_misdirected, torn_record, damage_found, "
-        + "disk_wiped or clock_changed; did you mean 'split_vote'?"),
+        + "duplicate_request, version_refused, overloaded, process_crashed, process_exited, "
+        + "message_lost, message_cut, message_duplicated, message_corrupted, message_filtered, "
+        + "queue_full, sync_failed, sync_lost, write_misdirected, torn_record "
+        + "or damage_found; did you mean 'split_vote'?"),
     .init(
       "a rare event twice",
       expect("[{measure: elections, at_most: 5}, {sometimes: [sync_lost, split_vote, sync_lost]}]"),
@@ -106,10 +106,10 @@ extension HostileInput {
     .init(
       "a rare event of another program",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, program: gossip}\nexpect: [safety, {sometimes: split_vote}]\n",
-      "5:30: no run of this scenario can reach 'split_vote'; expected process_crashed, process_exited, process_paused, "
-        + "input_delayed, message_lost, message_cut, message_held, message_duplicated, message_corrupted, "
-        + "message_filtered, queue_full, sync_failed, sync_lost, sync_stalled, write_misdirected, torn_record, "
-        + "damage_found, disk_wiped or clock_changed"),
+      "5:30: no run of this scenario can reach 'split_vote'; expected process_crashed, process_exited, "
+        + "message_lost, message_cut, message_duplicated, message_corrupted, "
+        + "message_filtered, queue_full, sync_failed, sync_lost, write_misdirected, torn_record "
+        + "or damage_found"),
     .init(
       "a rare event that has a bound",
       expect("[{sometimes: split_vote, at_most: 5}]"),

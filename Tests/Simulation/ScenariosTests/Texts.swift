@@ -94,7 +94,7 @@ enum Texts {
       value_size: 1KiB
       timeout: 500ms
       sessions: false
-      retry: {timeout: 20ms, initial: 3ms, factor: 1.5, max: 1h, jitter: 12.5%, attempts: 7, repeat: always}
+      retry: {timeout: 20ms, initial: 3ms, factor: 1.5, max: 1h, jitter: 12.5%, repeat: always}
       start: 1s
       stop: 1h
     faults:
@@ -131,7 +131,7 @@ enum Texts {
       - {at: 3s, for: 1m, rolling_restart: {nodes: followers, each: 500ms, between: 1.5s}}
       - {at: 3s, for: 1m, partition: {from: {zone: east}, to: others}}
       - {at: 3s, for: 1m, link: {from: followers, to: all, loss: 50%, latency: 1s, queue: 1B, bandwidth: 1kB/s}}
-      - {at: 3s, for: 1m, link: {from: c1, to: beta, setup_failure: 100%, reconnect: {initial: 2s, jitter: 0%}}}
+      - {at: 3s, for: 1m, link: {from: c1, to: beta, setup_failure: 100%, reconnect: {initial: 2s, max: 1m}}}
       - {every: {exponential: {mean: 5s, min: 1ms}}, between: 10s..1h, one_of: [{restart: candidate}, {crash: majority, for: 1s}, {pause: follower, for: 2s}]}
       - {every: 5s, between: 10s..1h, swarm: true, one_at_a_time: true, one_of: [{damage: some, weight: 3}, {crash: some, for: 1s, weight: 1000000}]}
       - {at: 3s, for: 1m, link: {from: leader, to: all, drop: 50%, corruption: 0.1%, kinds: [AppendEntries, PreVote]}}
@@ -167,10 +167,8 @@ enum Texts {
       mesh:
         topology: {links: [[a, b], [b, d], [d, e]]}
         hello: none
-        missed_hellos: 5
         period: 500ms
         probe_timeout: 120ms
-        indirect_probes: 0
         suspicion: 2
         targets: round_robin
         dead_contact: 0
@@ -198,13 +196,9 @@ enum Texts {
         queue: 7
         healing:
           coordinators: [f, a, b]
-          election_timeout: 900ms..1.5s
-          heartbeat: 100ms
           interval: {healthy: 10s, degraded: 5s, critical: 1s, recovering: 2s}
           thresholds: {cpu: 80%, memory: 70.5%, queue: 60%, loss: 1.0001%, latency: 250ms}
           remediations: [release, restart, failover]
-          cooldown: 20s
-          remediation_timeout: 10s
           healthy_period: 5s
     resources: {memory: 512MiB, idle: 64MiB}
     faults:

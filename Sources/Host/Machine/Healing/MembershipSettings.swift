@@ -4,8 +4,11 @@ import FaultlinePrimitives
 
 /// How to read the members and the leader of a consensus cluster from its JSON API.
 struct MembershipSettings: Hashable, Sendable {
+  /// How often the checker reads the membership on each node.
+  static let interval = Nanoseconds.milliseconds(500)
+
+  /// The role of the members and spares, which is that of the first node.
   var role = ""
-  var interval = Nanoseconds.milliseconds(500)
   var statusRequest = HTTPRequest()
   var leaderField = ""
   var logIndexField = ""
@@ -20,9 +23,6 @@ struct MembershipSettings: Hashable, Sendable {
     let request = Placeholders(nodes: nodes, extraNames: ["node"]).request.checked {
       request, field throws(ScenarioError) in
       if request.host != "${node}" { throw field.mismatch(expected: "a request to the host ${node}") }
-    }
-    let role = Format.text.checked { _, field throws(ScenarioError) in
-      _ = try field.word(of: Hosts.roles(of: nodes))
     }
     let status = Section("The request that returns the state of one server as JSON.", Self()) {
       Key("request", \.statusRequest, request, "The request, such as `GET http://${node}:8080/status`.").required
@@ -42,10 +42,6 @@ struct MembershipSettings: Hashable, Sendable {
       "How to read the members and the leader of a consensus cluster. Clients and checks then follow the membership.",
       Self(role: Hosts.roles(of: nodes).first ?? "")
     ) {
-      Key("role", \.role, role, "The role of the members and spares.").otherwise("the role of the first node")
-      Key(
-        "every", \.interval, .duration(.milliseconds(10) ... .seconds(60)),
-        "How often the checker reads the membership on each node.")
       Key("status", within: status).required
       Key("members", within: members).required
     }

@@ -112,7 +112,8 @@ final class NodeControl {
     if step.kind == .start {
       guard target.faults.isAbsent || target.orders.stop != nil else { return .done }
       // `${peers}` must reflect a membership change that the manager has just made.
-      target.orders.orderStart(after: target.lifecycle.membership.map { $0.settings.interval * 3 / 2 })
+      target.orders.orderStart(
+        after: target.lifecycle.membership == nil ? nil : MembershipSettings.interval * 3 / 2)
       simulation.startServer(of: order.target, variant: step.variantName.flatMap(variantNames.firstIndex))
       return .done
     }

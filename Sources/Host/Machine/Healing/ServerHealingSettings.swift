@@ -1,6 +1,7 @@
 import FaultlineControlLoop
 import FaultlineHealing
 import FaultlineLanguage
+import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
@@ -25,7 +26,6 @@ struct ServerHealingSettings: Hashable, Sendable {
   ]
 
   var healer = ClusterHealingSettings()
-  var scoring = ServiceScoring()
   var node = ""
   var metricsRequest: HTTPRequest?
   var incarnation: MetricSelector?
@@ -114,8 +114,7 @@ struct ServerHealingSettings: Hashable, Sendable {
       Key(
         "remove_first", \.healer.removesFirst, .flag,
         "Whether to remove a dead voter before its replacement is added, for servers that reject the other order.")
-      ClusterHealingSettings.keys.map { $0.within(\Self.healer) }
-      ServiceScoring.keys.map { $0.within(\Self.scoring) }
+      ClusterHealingSettings.keys(external: PolicyCommand.basicKeys).map { $0.within(\Self.healer) }
     } check: { settings, fields throws(ScenarioError) in
       if !settings.selectors.isEmpty { _ = try fields.required("metrics") }
     }

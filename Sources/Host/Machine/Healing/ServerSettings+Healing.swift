@@ -19,7 +19,6 @@ extension ServerSettings: PolicySettings {
     group.spares = absent.filter { candidates.contains($0.index) }
     group.loop = healing?.healer.timeScale
     group.reportsMembership = true
-    if let healing { group.scoring = healing.scoring }
     return group
   }
 
@@ -53,9 +52,6 @@ extension ServerSettings: PolicySettings {
     }
     guard let field = section.inner("healing") else { return }
     guard membership != nil else { throw field.keyError("the loop cannot find the members; add `membership`") }
-    if healing?.healer.command?.hasFeedback == true, let feedback = field.inner("policy")?.inner("feedback") {
-      throw feedback.mismatch(expected: "false, because only simulated programs give feedback")
-    }
     try checkVariants(in: field)
   }
 

@@ -59,7 +59,9 @@ final class TrueMembership {
 
   /// Returns an exit that no removal has explained in time.
   func takeUnexplainedExit(isAtEnd: Bool) -> (node: Int, failure: ProcessFailure)? {
-    guard let exit = exits.first, isAtEnd || now - exit.at > settings.interval * Self.patience else { return nil }
+    guard let exit = exits.first, isAtEnd || now - exit.at > MembershipSettings.interval * Self.patience else {
+      return nil
+    }
     exits.removeFirst()
     return (exit.member.node, exit.failure)
   }
@@ -69,7 +71,7 @@ final class TrueMembership {
     guard hasSeenLeader else {
       return "no server named itself in the field '\(settings.leaderField)' of its status"
     }
-    guard now - lastSuccess > settings.interval * Self.patience else { return nil }
+    guard now - lastSuccess > MembershipSettings.interval * Self.patience else { return nil }
     return "the membership could not be read after \(HumanFormat.moment(lastSuccess.nanoseconds)): \(lastFailure)"
   }
 }
@@ -88,7 +90,7 @@ final class MembershipProbe: HostTask {
       query = nil
     }
     guard deadline <= host.clock || deadline == .never else { return true }
-    deadline = host.lifecycle.isReady ? host.clock + membership.settings.interval : .never
+    deadline = host.lifecycle.isReady ? host.clock + MembershipSettings.interval : .never
     if host.lifecycle.isReady {
       query = MembershipQuery(membership.settings, of: host.index, until: deadline, on: host)
     }

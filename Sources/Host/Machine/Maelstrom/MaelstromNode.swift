@@ -64,7 +64,7 @@ final class MaelstromNode: HostRole {
         "wrote \(lines.count) messages, such as `\(type)`, at a single instant of virtual time")
     }
     for line in lines where !line.isEmpty { try pass(line, on: host) }
-    let hasCrashed = try host.checkCrashes(of: process, errors, allowed: program.allowedCrashes)
+    let hasCrashed = try host.checkCrashes(of: process, errors, allowed: [])
     if let end = process.end { try host.exit(after: end, of: process, isAllowed: hasCrashed) }
     guard let pendingRequest, pendingRequest.until <= host.clock else { return }
     let seconds = Self.responseTimeout.count / 1_000_000_000

@@ -13,7 +13,6 @@ package struct MaelstromSettings: Hashable, Sendable {
   /// The command and process settings of a node.
   struct Program: Hashable, Sendable {
     var command = ProcessCommand([])
-    var allowedCrashes: [TextPattern] = []
     var mounts: [String] = []
     var isIsolated = true
     var isRealTime = false
@@ -66,8 +65,6 @@ extension MaelstromSettings: ProcessSettings {
         "threads", \.command.shufflesThreads, .word(["in_order": false, "random": true]),
         "The thread scheduling policy: `in_order` runs the thread that has waited longest, "
           + "and `random` picks a random thread to expose race conditions.")
-      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowCrashesHelp).otherwise("none")
-        .written { !$0.allowedCrashes.isEmpty }
       Key(
         "isolated", \.isIsolated, .flag,
         "Whether each node gets its own file system, user and network, provided that the host supports isolation."

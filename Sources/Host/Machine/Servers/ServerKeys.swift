@@ -183,8 +183,12 @@ extension ServerSettings.Program {
           + "the server. `finish` and `retry` treat exit code 0 as completion; any other code is a violation "
           + "(`finish`) or causes a restart (`retry`). An exit within 10 seconds of a disk error is always allowed."
       )
-      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowCrashesHelp).otherwise("none")
-        .written { !$0.allowedCrashes.isEmpty }
+      Key(
+        "allow_crashes", \.allowedCrashes, .patterns,
+        "The crashes and sanitizer reports to allow without violating `safety`, as regular expressions. Each is "
+          + "matched against a crash description, such as `helper died of SIGABRT`, or the first line of a report, "
+          + "such as `WARNING: DATA RACE`."
+      ).otherwise("none").written { !$0.allowedCrashes.isEmpty }
       Key("metrics", \.metrics, Metrics.keys.format, Metrics.keys.explanation).listing(Metrics.keys).otherwise(
         "none"
       )
@@ -246,14 +250,11 @@ extension ServerSettings.Program.Leadership {
         "A regular expression for the line that a server writes when it loses leadership.")
       Key(
         "command", \.command, placeholders.command,
-        "A command that detects the leader. It runs on each node and must succeed only on the leader.")
-      Key("every", \.interval, .positiveDuration, "The interval between leader checks with `command`.").written {
-        $0.command != nil
-      }
+        "A command that detects the leader. It runs on each node every 500ms, and must succeed only on the leader.")
     } check: { leader, fields throws(ScenarioError) in
       if leader.command == nil { _ = try fields.required("from") }
-      guard let other = fields.optional(leader.command == nil ? "every" : "until") else { return }
-      throw other.keyError("`every` requires `command`, and `until` cannot be used with `command`; remove this key")
+      guard leader.command != nil, let until = fields.optional("until") else { return }
+      throw until.keyError("`until` cannot be used with `command`; remove this key")
     }
   }
 }

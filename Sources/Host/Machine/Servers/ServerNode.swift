@@ -301,7 +301,9 @@ final class ServerNode: HostRole {
     }
     guard let leader = settings.leader else { return }
     leaderLines = (leader.from.flatMap(host.pattern), leader.until.flatMap(host.pattern))
-    leaderCheck = leader.command.map { RepeatingCommand($0, pause: leader.interval, timeout: Self.checkTimeout) }
+    leaderCheck = leader.command.map {
+      RepeatingCommand($0, pause: ServerSettings.Program.Leadership.interval, timeout: Self.checkTimeout)
+    }
   }
 
   // MARK: Checks

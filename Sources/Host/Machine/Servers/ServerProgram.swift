@@ -8,10 +8,12 @@ extension ServerSettings {
   /// The server settings of one node. `ServerKeys.swift` documents each setting.
   struct Program: Hashable, Sendable {
     struct Leadership: Hashable, Sendable {
+      /// The time between the runs of `command`.
+      static let interval = Nanoseconds.milliseconds(500)
+
       var from: String?
       var until: String?
       var command: ServerCommand?
-      var interval = Nanoseconds.milliseconds(500)
     }
 
     struct Readiness: Hashable, Sendable {

@@ -30,7 +30,7 @@ struct ScorePlan {
     var yaml: String {
       let words = command.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.quoted(String($0)) }
       let sandbox = hiddenDirectories.map {
-        ", sandbox: true, hide: " + CanonicalYAML.list($0.map(CanonicalYAML.quoted))
+        ", hide: " + CanonicalYAML.list($0.map(CanonicalYAML.quoted))
       }
       return
         "{command: \(CanonicalYAML.list(words)), replaces: [\(replaces)], verify: \(isVerified)\(sandbox ?? "")}"

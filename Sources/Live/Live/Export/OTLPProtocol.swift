@@ -32,11 +32,11 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
   {
     var request = HTTPClientRequest(url: "\(exporter.endpoint)/v1/\(signal.rawValue)")
     request.method = .POST
-    request.body = .bytes(ByteBuffer(bytes: exporter.compresses ? Gzip.compressed(body) : body))
+    request.body = .bytes(ByteBuffer(bytes: Gzip.compressed(body)))
     request.headers = [
       "content-type": self == .json ? "application/json" : "application/x-protobuf", "user-agent": "faultline",
     ]
-    if exporter.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
+    request.headers.add(name: "content-encoding", value: "gzip")
     for (name, value) in exporter.headers { request.headers.replaceOrAdd(name: name, value: value) }
     do {
       let response = try await Self.client.execute(request, timeout: .nanoseconds(exporter.timeout.count))
@@ -70,9 +70,7 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
       let method = MethodDescriptor(
         fullyQualifiedService: "opentelemetry.proto.collector.\(service)", method: "Export")
       do {
-        return receipt(
-          try await connect(exporter).call(method, body, timeout: exporter.timeout, compresses: exporter.compresses)
-        )
+        return receipt(try await connect(exporter).call(method, body, timeout: exporter.timeout, compresses: true))
       } catch {
         connection.withLock { $0.take() }?.close()
         return .failed(

@@ -40,8 +40,6 @@ package struct LiveScenario: Sendable {
     let links = [network.base] + network.exceptions.map { $0.change.applied(to: network.base) }
     let hosts = original.processNames.count
     omit("datagrams or per-message drops and corruption", if: links.contains(where: \.needsMessages))
-    omit("latency matrix", if: network.matrix != nil)
-    scenario.network.matrix = nil
     omit("start date", if: original.clockStart != .zero)
     omit("clock errors", if: original.clocks.profiles(hosts).contains { $0 != .exact })
     omit(

@@ -3,7 +3,7 @@ import FaultlineScenarios
 
 extension RaftSettings {
   static let ownMeasures: [Scenario.Measure] = [
-    .leaderChanges, .elections, .failoverTime, .leaderlessTime, .lostWrites, .electionTime, .electionTerms,
+    .leaderChanges, .elections, .failoverTime, .lostWrites, .electionTime,
     .splitVote,
     .membershipChanges, .membershipChangesOpen, .leadershipTransfers, .snapshotsTaken, .snapshotsInstalled,
     .snapshotBytes,

@@ -191,9 +191,6 @@ extension RaftSettings {
       "entries", \.snapshots!.entries, .integer(1...1_000_000_000),
       "The number of applied entries after which a server takes a snapshot.")
     Key(
-      "size", \.snapshots!.bytes, .limit,
-      "The total size of applied commands that triggers a snapshot, even if `entries` is not reached.")
-    Key(
       "keep", \.rules.limits.trailing, .integer(0...1_000_000_000),
       "The number of entries that stay in the log after a snapshot, for followers that are slightly behind.")
     Key(
@@ -218,7 +215,7 @@ extension RaftSettings {
       "Whether the cluster heals itself: `off`, `on`, or a map of settings. Nodes that are not `voters` are spares.",
       standard
     ) {
-      ClusterHealingSettings.keys.map { $0.within(\RaftSettings.healing!) }
+      ClusterHealingSettings.keys(external: PolicyCommand.keys).map { $0.within(\RaftSettings.healing!) }
     }
   }
 

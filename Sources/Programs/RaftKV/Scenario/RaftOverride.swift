@@ -41,7 +41,7 @@ package struct RaftOverride: Hashable, Sendable {
   var written: CanonicalYAML.Pairs {
     Self.pairs(of: field).map { key, value in
       guard key == "healing", let policySource, let healing = field.inner(key) else { return (key, value) }
-      let policy = ClusterHealingSettings.policyKey.value(policySource).map { [("policy", $0)] } ?? []
+      let policy = ClusterHealingSettings.policyKey().value(policySource).map { [("policy", $0)] } ?? []
       return (key, CanonicalYAML.map(Self.pairs(of: healing) + policy))
     }
   }

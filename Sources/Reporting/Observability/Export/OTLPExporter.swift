@@ -43,7 +43,6 @@ package struct OTLPExporter: Sendable {
   package let endpoint: String
   /// Additional request headers. If a name is repeated, the last value wins.
   package var headers: Headers = []
-  package var compresses = true
   /// Whether `curl` posts protobuf instead of JSON. Some receivers accept only protobuf.
   package var usesProtobuf = false
   /// The timeout for a single export request, excluding retries.
@@ -92,11 +91,11 @@ package struct OTLPExporter: Sendable {
     let message = signal == .traces ? OTLPMessage.traces : .metrics
     let plain = usesProtobuf ? message.encode(Value(line: String(decoding: json, as: UTF8.self)) ?? .null) : json
     let curl = try ExternalTool("curl", installHint: "install it to send OTLP", isInterrupted: isInterrupted)
-    let body = compresses ? Gzip.compressed(plain) : plain
+    let body = Gzip.compressed(plain)
     // Pass the headers in a file, because other users could see a token on the command line.
     let defaultHeaders: Headers = [
       ("Content-Type", usesProtobuf ? "application/x-protobuf" : "application/json"),
-      ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
+      ("Content-Encoding", "gzip"), ("Expect", ""),
     ]
     let lines = Dictionary((defaultHeaders + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"

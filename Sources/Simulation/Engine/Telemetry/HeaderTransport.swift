@@ -15,28 +15,23 @@ struct HeaderTransport: Sendable {
   init(_ settings: TelemetrySettings, names: [String]) {
     self.settings = Boxed(settings)
     propagators = names.map { settings.propagation.hosts[$0] ?? settings.propagation.others }
-    extras = Self.extras(settings.traceState, settings.baggage)
-    isLossless = settings.propagation == TelemetrySettings.Propagation() && settings.headerLoss.isZero
+    extras = Self.extras(settings.baggage)
+    isLossless = settings.propagation == TelemetrySettings.Propagation()
   }
 
-  private static func extras(_ state: TraceState?, _ baggage: Baggage) -> TraceContext.Extras {
-    let extras: TraceContext.Extras = state?.header.isEmpty ?? true ? [] : .traceState
-    return baggage.members.isEmpty ? extras : extras.union(.baggage)
+  private static func extras(_ baggage: Baggage) -> TraceContext.Extras {
+    baggage.members.isEmpty ? [] : .baggage
   }
 
   /// Simulates sending a trace context in message headers, and returns what the receiver extracts from them. The
   /// returned context may be nil even if baggage arrives.
   func carry(_ span: TraceContext, to receiver: Int) -> (context: TraceContext?, TraceContext.Extras) {
-    guard !settings.value.headerLoss.includes(avalanche(span.span &+ UInt64(receiver) &+ 1)) else {
-      return (nil, [])
-    }
     var sent = PropagatedContext()
     sent.parent = PropagatedContext.Parent(trace: span.trace, span: span.span)
     sent.decision = span.isSampled ? .sampled : .notSampled
-    if span.extras.contains(.traceState) { sent.parent?.state = settings.value.traceState }
     if span.extras.contains(.baggage) { sent.baggage = settings.value.baggage }
     let found = propagators[receiver].extract(propagators[span.process].inject(sent))
-    let extras = Self.extras(found.parent?.state, found.baggage)
+    let extras = Self.extras(found.baggage)
     let parent = found.parent.map {
       TraceContext(
         trace: $0.trace, span: $0.span, process: span.process, isSampled: found.isSampled, extras: extras)

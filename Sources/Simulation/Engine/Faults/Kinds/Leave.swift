@@ -13,20 +13,22 @@ package struct Leave: HostFault {
 
   package static let key = "leave"
   package static let blank = Leave(hosts: .random)
+  /// The grace period before the nodes are stopped.
+  private static let notice = Nanoseconds.seconds(5)
   package var hosts: Selector
-  package var notice = Nanoseconds.seconds(5)
 
   package static func keys(_ context: FaultContext) -> [Key<Leave>] {
-    settings("Shuts down mesh nodes gracefully. They hand over their keys and rejoin when the fault ends.") {
+    settings(
+      "Shuts down mesh nodes gracefully. They have 5 s to hand over their keys, and rejoin when the fault ends."
+    ) {
       nodes("The nodes that leave the mesh.", context)
-      Key("notice", \.notice, .positiveDuration, "The grace period before the nodes are stopped.")
     }
   }
 
   package func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    guard notice >= length else { return }
+    guard Self.notice >= length else { return }
     throw field.error(
-      "found a notice period of \(Units.text(notice)) in a fault that lasts \(Units.text(length)); "
+      "found a notice period of \(Units.text(Self.notice)) in a fault that lasts \(Units.text(length)); "
         + "make the fault last longer"
     )
   }
@@ -39,7 +41,7 @@ package struct Leave: HostFault {
     for host in fault.hosts {
       simulation.dispatch(Notice(), to: host, by: fault, hasEffect: simulation.isUp(host.index))
     }
-    simulation.endPhase(of: fault, after: notice)
+    simulation.endPhase(of: fault, after: Self.notice)
   }
 
   package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
