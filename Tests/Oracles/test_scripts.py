@@ -1,9 +1,11 @@
 """Tests that the scenario runner, the skip plugin and the regression gates fail when they should."""
 
+import json
 import os
 import subprocess
 import sys
 
+import budgets
 import bug_gate
 import instruction_gate
 import pytest
@@ -110,3 +112,79 @@ def test_the_bug_gate_fails_if_a_hunt_stores_a_bug_but_does_not_report_it(tmp_pa
     (hunt,) = (hunt for hunt in bug_gate.all_hunts() if "known/sqlite-journal" in hunt.bugs)
     with pytest.raises(SystemExit, match=f"exited with {code}"):
         bug_gate.runs_until_found(program, hunt, seed=1, limits={"known/sqlite-journal": 2})
+
+
+def keys(**properties):
+    return {"properties": properties}
+
+
+SCHEMA = keys(cluster=keys(raft=keys(timeout={}), mesh=keys(timeout={})))
+KEY_TABLE = "<!-- keys of cluster -->\n| key |\n|---|\n| `raft` |\n"
+# A repository that is exactly at its ceilings.
+REPOSITORY = {
+    ".ci/budgets.toml": "source_lines = 2\nscenario_keys = 1\ndocs_words = 14\nresults_words = 2\n",
+    "Sources/A/a.swift": "one\ntwo\n",
+    "Sources/profile": "\0\n\n\n",
+    "docs/reference/scenarios.md": KEY_TABLE,
+    "docs/a.md": "one two",
+    "results/a.md": "one two",
+    "anywhere/mesh.yaml": "cluster: {mesh: {timeout: 1s}}",
+    "anywhere/raft.yaml": "cluster:\n  raft:\n    timeout: 1s",
+}
+
+
+def check_budgets(directory, changes):
+    """Returns the exit code of the budget script for `REPOSITORY` with changed files, and the lines that fail."""
+    program = {"faultline": f"#!/bin/sh\necho '{json.dumps(SCHEMA)}'"}
+    for name, text in (REPOSITORY | program | changes).items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
+    (directory / "faultline").chmod(0o755)
+    subprocess.run("git init -q && git add -A", shell=True, cwd=directory, check=True)
+    command = [sys.executable, budgets.__file__, directory / "faultline", "--root", directory]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert not done.stderr
+    return done.returncode, [line for line in done.stdout.splitlines() if line.startswith("✗")]
+
+
+def test_a_repository_at_its_ceilings_is_within_its_budgets(tmp_path):
+    assert check_budgets(tmp_path, {}) == (0, [])
+
+
+@pytest.mark.parametrize(
+    "changes, failure",
+    [
+        ({"Sources/B/b.c": "three\n"}, "source_lines: 3 of at most 2"),
+        (
+            {"docs/reference/scenarios.md": KEY_TABLE + "|`mesh`|\n", "docs/a.md": ""},
+            "scenario_keys: 2 of at most 1",
+        ),
+        ({"docs/guide/b.md": "more"}, "docs_words: 15 of at most 14"),
+        ({"results/a.md": "one two three"}, "results_words: 3 of at most 2"),
+    ],
+)
+def test_each_excess_fails_the_budgets(tmp_path, changes, failure):
+    assert check_budgets(tmp_path, changes) == (1, [f"✗ {failure}"])
+
+
+@pytest.mark.parametrize(
+    "file, text, is_set",
+    [
+        ("a.yaml", "sweep: {vary: {cluster.raft.timeout: [1s]}}", True),
+        ("Tests/a.swift", r'run("nodes: \(count("a")), raft: {timeout: \(time)}")', True),
+        ("Tests/a.swift", 'let text = """\n  cluster:\n    \\(more)\n    raft: {timeout: 1s}\n  """', True),
+        ("Tests/a.swift", 'run(("cluster.raft.timeout", "1s"))', True),
+        ("Tests/a.py", 'run("--set", f"cluster.raft={{timeout: {time}}}")', True),
+        ("scripts/a.py", 'scenario = {"cluster": {"raft": {"timeout": "1s"}}}', True),
+        ("a.yaml", "raft: {timeout: 1s}", False),
+        ("Tests/a.swift", 'run("timeout: 1s", "cluster: {raft: {}}", timeout: 1)', False),
+        ("Tests/a.swift", '// "cluster.raft.timeout=1s"', False),
+        ("Tests/a.py", 'assert "cluster.raft.timeout" in text', False),
+        ("Sources/a.swift", 'run("cluster.raft.timeout=1s")', False),
+        ("README.md", "cluster: {raft: {timeout: 1s}}", False),
+    ],
+)
+def test_a_key_that_nothing_sets_by_its_path_fails_the_budgets(tmp_path, file, text, is_set):
+    code, failures = check_budgets(tmp_path, {"anywhere/raft.yaml": "cluster: {raft: {}}", file: text})
+    unset = "✗ no scenario or test sets cluster.raft.timeout; remove the key, or test its effect"
+    assert (code, failures) == ((0, []) if is_set else (1, [unset]))
