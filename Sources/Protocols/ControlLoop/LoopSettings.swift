@@ -91,7 +91,7 @@ public struct LoopSettings: Hashable, Sendable {
   /// The number of nodes in the group.
   public package(set) var nodes = Int.max
   /// The fraction of decisions that the `experience` policy makes at random, in ppm.
-  public package(set) var exploration: Int64 = 100_000
+  public let exploration: Int64 = 100_000
   /// The minimum success probability that a policy assumes for any remediation, in ppm.
   public let chanceFloor: Int64 = 100_000
   /// How long a node waits for an advisor's response before it retries, in addition to the advisor's processing

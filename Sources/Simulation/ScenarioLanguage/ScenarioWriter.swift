@@ -107,7 +107,6 @@ private struct Sections {
     }
     var pairs = LinkChange.keys.write(base)
     pairs.append(("codec", .plain(network.encodesMessages ? "wire" : "typed")))
-    if let matrix = network.matrix { pairs.append(("latency_matrix", .map(matrix.file.written))) }
     let links = network.exceptions.map { exception -> Tree in
       let ends: Tree.Pairs = [("from", .hosts(exception.from, hosts)), ("to", .hosts(exception.to, hosts))]
       return .map(ends + LinkChange.keys.write(exception.change))

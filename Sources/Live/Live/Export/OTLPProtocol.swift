@@ -29,9 +29,9 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
   {
     var request = HTTPClientRequest(url: "\(exporter.endpoint)/v1/\(signal.rawValue)")
     request.method = .POST
-    request.body = .bytes(ByteBuffer(bytes: exporter.compresses ? Gzip.compressed(body) : body))
+    request.body = .bytes(ByteBuffer(bytes: Gzip.compressed(body)))
     request.headers = ["content-type": exporter.contentType, "user-agent": "faultline"]
-    if exporter.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
+    request.headers.add(name: "content-encoding", value: "gzip")
     for (name, value) in exporter.headers { request.headers.replaceOrAdd(name: name, value: value) }
     do {
       let response = try await Self.client.execute(request, timeout: .nanoseconds(exporter.timeout.count))
@@ -67,7 +67,7 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
       do {
         return OTLPExporter.read(
           protobuf: try await connect(exporter).call(
-            method, body, timeout: exporter.timeout, compresses: exporter.compresses)
+            method, body, timeout: exporter.timeout, compresses: true)
         )
       } catch {
         connection.withLock { $0.take() }?.close()

@@ -44,7 +44,6 @@ package struct OTLPExporter: Sendable {
   package var transport: Transport = { try $2.post($0, $1) }
   /// Additional request headers. If a name is repeated, the last value wins.
   package var headers: Headers = []
-  package var compresses = true
   /// Whether requests and responses are protobuf instead of JSON. Some receivers accept only protobuf.
   package var usesProtobuf = false
   /// The timeout for a single export request, excluding retries.
@@ -101,10 +100,10 @@ package struct OTLPExporter: Sendable {
   private func post(_ request: [UInt8], _ signal: OTLPFile.Signal) throws -> Attempt {
     let url = "\(endpoint)/v1/\(signal.rawValue)"
     let curl = try ExternalTool("curl", installHint: "install it to send OTLP", isInterrupted: isInterrupted)
-    let body = compresses ? Gzip.compressed(request) : request
+    let body = Gzip.compressed(request)
     // Pass the headers in a file, because other users could see a token on the command line.
     let defaultHeaders: Headers = [
-      ("Content-Type", contentType), ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
+      ("Content-Type", contentType), ("Content-Encoding", "gzip"), ("Expect", ""),
     ]
     let lines = Dictionary((defaultHeaders + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
