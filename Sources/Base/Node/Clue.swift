@@ -36,4 +36,12 @@ package struct FailureReason: Hashable, Sendable, CustomStringConvertible {
     self.description = description
     self.clues = clues
   }
+
+  /// Creates a reason in Faultline's words. IDs contain `code` instead, so it must not be reworded.
+  package init(_ description: String, code: StaticText) { self.init(description, [.kind(code)]) }
+
+  /// Creates a reason in a program's words.
+  package init(quoting message: String) { self.init(message, [.message(message)]) }
+
+  package static let timeout = FailureReason("timeout", code: "timeout")
 }

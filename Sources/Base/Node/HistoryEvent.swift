@@ -16,6 +16,8 @@ import FaultlineTelemetry
   @usableFromInline package var name: StaticText
   /// The arguments of an invocation or the results of an outcome, in order.
   @usableFromInline package var fields: [Field]
+  /// See `Outcome.errorClues`.
+  package var errorClues: [Clue]?
 
   /// The error recorded for an operation that was still pending when the run ended.
   package static let runEnded: StaticText = "run ended"

@@ -45,6 +45,8 @@ public struct Outcome: Hashable, Sendable {
   public private(set) var value: Value?
   /// The reason why the operation failed or its outcome is unknown.
   public private(set) var error: String?
+  /// What identifies an error that Faultline has worded; nil if `error` is a program's own message.
+  package var errorClues: [Clue]?
   package private(set) var isMismatch = false
   /// The name of the node to which the client chose to send the request.
   package var server: String?
@@ -56,6 +58,16 @@ public struct Outcome: Hashable, Sendable {
     self.value = value
     self.error = error
   }
+
+  package init(_ kind: OutcomeKind, because reason: FailureReason) {
+    self.init(kind, error: reason.description)
+    errorClues = reason.clues
+  }
+
+  /// The clues that tell the error from other errors.
+  package var clues: [Clue] { errorClues ?? [.message(error ?? "")] }
+
+  package static var timedOut: Outcome { Outcome(.info, because: .timeout) }
 
   /// The operation took effect and returned `value`.
   public static func ok(_ value: Value? = nil) -> Outcome { Outcome(.ok, value: value) }

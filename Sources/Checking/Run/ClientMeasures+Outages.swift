@@ -1,3 +1,4 @@
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
@@ -158,7 +159,7 @@ extension ClientMeasures {
     let hasRecovered: Bool
     /// The number of operations that failed during recovery, before the first operation succeeded.
     let failures: Int
-    let lastError: String?
+    let lastError: FailureReason?
     /// The instant from which the recovery time is measured. This is normally when the last fault healed. If no
     /// operation failed, it is when the first request after that was sent.
     let since: Instant

@@ -75,7 +75,11 @@ package struct ClientMeasures {
     }
   }
 
-  func error(of operation: Operation) -> String? { field("error", of: operation) }
+  func error(of operation: Operation) -> FailureReason? {
+    field("error", of: operation).map { text in
+      FailureReason(text, recording.history[operation.completion].errorClues ?? [.message(text)])
+    }
+  }
 
   private static let localReads = ReadMode.allCases.filter(\.isLocal).map {
     Value.text($0.name.description)

@@ -69,8 +69,8 @@ extension ExpectationEvaluator {
   /// A slow recovery is another bug than an outage that does not end, and so are outages with different errors.
   private func violation(_ detail: String, _ wait: ClientMeasures.RecoveryTime) -> Finding {
     let error = clients.scenario.cluster.program.kind.usesRealProcesses ? wait.lastError : nil
-    let clue: Clue = wait.hasRecovered ? .kind("late") : .message(error ?? "")
-    var finding = Finding(violated: "recovers", detail: detail, clues: [clue])
+    let clues: [Clue] = wait.hasRecovered ? [.kind("late")] : error?.clues ?? []
+    var finding = Finding(violated: "recovers", detail: detail, clues: clues)
     if let heal = clients.lastHeal, let (bound, _) = clients.scenario.recovery,
       !clients.operations.contains(where: { heal <= $0.invoked && $0.invoked <= heal + bound })
     {
@@ -135,7 +135,7 @@ extension ExpectationEvaluator {
     let failureStreaks =
       audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
     if let streak = failureStreaks.first(where: { $0.hasServed && $0.length > bound }) {
-      return Finding(violated: "recovers", detail: streak.sentence, clues: [.message(streak.lastError ?? "")])
+      return Finding(violated: "recovers", detail: streak.sentence, clues: streak.lastError?.clues ?? [])
     }
     guard whole.outcome == .passed else { return whole }
     for part in targets where part.isServer {

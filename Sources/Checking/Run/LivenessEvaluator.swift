@@ -69,7 +69,9 @@ struct LivenessEvaluator {
 
   /// The tests that timed out even though no fault was active during the second half of their run time.
   private var hungTests: [SettleReport.Failure] {
-    clients.operations.filter { $0.name == "test" && clients.error(of: $0) == "timeout" }.compactMap { test in
+    let timeout = FailureReason.timeout.description
+    let timedOut = clients.operations.filter { $0.name == "test" && clients.error(of: $0)?.description == timeout }
+    return timedOut.compactMap { test in
       let lastFault = occurrences.filter { $0.from < test.ended }.map { $0.until ?? test.ended }.max() ?? .zero
       let length = test.ended - test.invoked
       guard test.ended - lastFault >= length / 2 else { return nil }

@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 
@@ -173,7 +174,7 @@ struct ServiceAudit {
   /// the whole cluster, one server or one key.
   struct FailureStreak {
     let sentence: String
-    let lastError: String?
+    let lastError: FailureReason?
     let length: Nanoseconds
     let hasServed: Bool
   }

@@ -58,7 +58,8 @@ final class IdleRole: HostRole {
   init(_ program: ServerSettings.Program? = nil) { self.program = program }
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
-    host.effects.append(.reply(request, .failed("the client does not run")))
+    let outcome = Outcome(.fail, because: .init("the client does not run", code: "client-is-down"))
+    host.effects.append(.reply(request, outcome))
   }
 }
 

@@ -9,6 +9,7 @@ extension Secrets {
   func masked(_ outcome: Outcome) -> Outcome {
     guard let error = outcome.error, !outcome.isMismatch, sanitized(error) != error else { return outcome }
     var result = Outcome(outcome.kind, value: outcome.value, error: sanitized(error))
+    result.errorClues = outcome.errorClues?.map { $0.mappingText(sanitized) }
     result.server = outcome.server
     result.argument = outcome.argument
     return result

@@ -70,6 +70,7 @@ import FaultlineTelemetry
       var name = entry.entryKind == .invoked ? nil : names.removeValue(forKey: entry.number)
       var kind = HistoryEvent.Kind.invoke
       var fields: [(name: StaticText, value: Value)]
+      var errorClues: [Clue]?
       switch entry.entryKind {
       case .invoked:
         let request = request(entry.number)
@@ -80,9 +81,11 @@ import FaultlineTelemetry
         guard let response = responses.next() else { preconditionFailure("a completed operation has no response") }
         kind = .outcome(response.kind)
         fields = response.results
+        if response.kind != .ok { errorClues = (response as? Outcome)?.errorClues }
       case .lost:
         kind = .outcome(.info)
         fields = [("error", .text(reasons[lost].description))]
+        errorClues = [.kind("client-lost")]
         lost += 1
       }
       events.append(
@@ -90,6 +93,7 @@ import FaultlineTelemetry
           operation: entry.number, kind: kind, at: entry.at, process: Int(entry.process),
           name: name ?? request(entry.number).name,
           fields: fields.map { .init(name: $0.name, value: $0.value) }))
+      events[events.count - 1].errorClues = errorClues
     }
     for operation in open {
       events.append(

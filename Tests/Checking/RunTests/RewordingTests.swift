@@ -39,6 +39,15 @@ struct RewordingTests {
     #expect(ids(rewording: try result(outage: "3s")) == [["inconclusive-recovers"]])
   }
 
+  @Test("A client's own error is identified by its code, and a server's error by its message")
+  func clientErrors() {
+    for wording in Self.wordings {
+      let outcome = Outcome(.info, because: FailureReason(wording, code: "connection-closed"))
+      #expect(Symptom("recovers", outcome.clues).id == "recovers-connection-closed")
+    }
+    #expect(Symptom("recovers", Outcome.failed("no leader").clues).id == "recovers-no-leader")
+  }
+
   @Test("The ID of a violated invariant does not depend on its message")
   func invariants() throws {
     var result = try result(outage: "1s")

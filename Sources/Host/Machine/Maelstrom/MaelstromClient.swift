@@ -106,7 +106,7 @@ final class MaelstromClient: HostRole {
 
   func advance(on host: MachineHost) {
     while let first = calls.first, first.deadline <= host.clock {
-      end(calls.removeFirst(), .unknown("timeout"), on: host)
+      end(calls.removeFirst(), .timedOut, on: host)
     }
     guard nextMonitoringReadAt ?? .zero <= host.clock else { return }
     for read in nextMonitoringReadAt == nil ? [] : plan.monitoringReads {
@@ -156,7 +156,7 @@ final class MaelstromClient: HostRole {
       problem =
         "responded to `\(call.request.type)` with \(line.body.json); "
         + "expected the type `\(call.request.type)_ok`\(member)"
-      return end(call, .unknown("malformed reply"), on: host)
+      return end(call, Outcome(.info, because: .init("malformed reply", code: "malformed-reply")), on: host)
     }
     if let value, plan.monitoringReads.contains(where: { $0.function == call.request.function }) {
       reading = ReplicaRead(value: value, requestedAt: call.sentAt)

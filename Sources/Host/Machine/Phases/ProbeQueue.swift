@@ -138,8 +138,7 @@ struct ProbeQueue {
       "no \(entry.subject.phrase)\(server) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(outcome.error ?? "none")"
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
-    var failure = SettleReport.Failure(
-      .serviceRecovers, detail, clues: [.message(outcome.error ?? "")], hasWorked: hasWorked)
+    var failure = SettleReport.Failure(.serviceRecovers, detail, clues: outcome.clues, hasWorked: hasWorked)
     failure.lastWorkedAt = ledger[entry.subject].success?.invokedAt
     if Lock.isTaken(operation, outcome) {
       failure.alternativeCause = "a client may still hold the lock"

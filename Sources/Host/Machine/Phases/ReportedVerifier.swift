@@ -94,10 +94,9 @@ final class ReportedVerifier: ServiceVerifier {
     let detail =
       "no \(subject.phrase) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(last.outcome?.error ?? "none")"
+    let clues = (last.outcome?.clues ?? []).map { $0.mappingText(hosts[0].secrets.sanitized) }
     var failure = SettleReport.Failure(
-      .serviceRecovers, hosts[0].secrets.sanitized(detail),
-      clues: [.message(hosts[0].secrets.sanitized(last.outcome?.error ?? ""))], hasWorked: ledger[subject].hasWorked
-    )
+      .serviceRecovers, hosts[0].secrets.sanitized(detail), clues: clues, hasWorked: ledger[subject].hasWorked)
     failure.lastWorkedAt = ledger[subject].success?.invokedAt
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)

@@ -181,7 +181,7 @@ final class ServiceLedger {
     for (request, attempt) in open.sorted(by: { $0.key.rawValue < $1.key.rawValue }) where attempt.client == client
     {
       open[request] = nil
-      last = (request, .unknown("the client crashed"))
+      last = (request, Outcome(.info, because: .init("the client crashed", code: "client-lost")))
     }
   }
 }

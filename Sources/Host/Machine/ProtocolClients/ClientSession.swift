@@ -1,3 +1,4 @@
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSockets
@@ -7,13 +8,16 @@ enum ClientError: Error {
   /// The operation waits for the network or for a time. See `ClientSession`.
   case pending
   /// The operation did not take effect, and never will.
-  case failed(String)
+  case failed(FailureReason)
   /// The server rejected the operation in favor of another one. The connection is still usable.
-  case conflict(String)
+  case conflict(FailureReason)
   /// The operation may have taken effect.
-  case unknown(String)
+  case unknown(FailureReason)
   /// The server reported success, but its response cannot be parsed.
   case malformed(String)
+
+  static let lockIsTaken = conflict(.init("the lock is taken", code: "lock-is-taken"))
+  static let leaseExpired = failed(.init("the lease has expired", code: "lease-expired"))
 
   /// Runs `body`, which cannot change the server's data, so that any error in it is a definite failure.
   static func failing<Result>(_ body: () throws -> Result) throws -> Result {
@@ -28,6 +32,10 @@ enum ClientError: Error {
 /// returns that result again without repeating the call. An operation must therefore depend on nothing else.
 final class ClientSession {
   typealias Connection = Int
+
+  private static let nameNotFound = FailureReason("name not found", code: "name-not-found")
+  private static let connectionClosed = FailureReason(
+    "the server has closed the connection", code: "connection-closed")
 
   /// The name of the node that the session belongs to.
   let server: String
@@ -102,10 +110,11 @@ final class ClientSession {
     switch try call({ resolve(host) }) as NameLookup {
     case .found(let addresses, let delay):
       try sleep(for: delay)
-      guard let first = addresses.first else { throw ClientError.unknown("name not found") }
+      guard let first = addresses.first else { throw ClientError.unknown(Self.nameNotFound) }
       return first
-    case .notFound: throw ClientError.unknown("name not found")
-    case .serverFailure: throw ClientError.unknown("temporary failure in name resolution")
+    case .notFound: throw ClientError.unknown(Self.nameNotFound)
+    case .serverFailure:
+      throw ClientError.unknown(.init("temporary failure in name resolution", code: "lookup-failed"))
     case .dropped: throw ClientError.pending
     }
   }
@@ -138,7 +147,7 @@ final class ClientSession {
       socket.transfer(on: &network.stack)
       if let item = try socket.take(parse) { return item }
       guard socket.isAtEnd else { return nil }
-      throw ClientError.unknown(socket.error.map(Self.describe) ?? "the server has closed the connection")
+      throw ClientError.unknown(socket.error.map(Self.describe) ?? Self.connectionClosed)
     }
   }
 
@@ -162,13 +171,13 @@ final class ClientSession {
     }
   }
 
-  private static func describe(_ error: SocketError) -> String {
+  private static func describe(_ error: SocketError) -> FailureReason {
     switch error {
-    case .connectionRefused: "connection refused"
-    case .connectionReset: "connection reset"
-    case .hostUnreachable, .networkUnreachable: "no route to host"
-    case .timedOut: "connection timed out"
-    default: "socket error \(error.rawValue)"
+    case .connectionRefused: .init("connection refused", code: "connection-refused")
+    case .connectionReset: .init("connection reset", code: "connection-reset")
+    case .hostUnreachable, .networkUnreachable: .init("no route to host", code: "no-route-to-host")
+    case .timedOut: .init("connection timed out", code: "connection-timed-out")
+    default: .init("socket error \(error.rawValue)", [.kind("socket-error"), .name("\(error.rawValue)")])
     }
   }
 }

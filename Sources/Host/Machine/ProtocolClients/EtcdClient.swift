@@ -71,13 +71,13 @@ struct EtcdClient: OptimisticStore {
     try session.receive(on: connection) { (input, isComplete) -> Value? in
       guard let response = HTTPMessage.parse(&input, isComplete: isComplete) else { return nil }
       guard response.status == 200 || response.body.first == UInt8(ascii: "{") else {
-        throw ClientError.unknown(errorSummary(response.start))
+        throw ClientError.unknown(.init(quoting: errorSummary(response.start)))
       }
       let reply = try Self.parse(response.text)
       guard let error = reply["message"] ?? reply["error"] ?? reply["code"] else { return reply }
       // A streaming method wraps its error in an object.
-      let reason = errorSummary((error["message"] ?? error).description)
-      let isRejected = Self.rejections.contains { reason.contains($0) }
+      let reason = FailureReason(quoting: errorSummary((error["message"] ?? error).description))
+      let isRejected = Self.rejections.contains { reason.description.contains($0) }
       throw isRejected ? ClientError.failed(reason) : ClientError.unknown(reason)
     }
   }
@@ -90,7 +90,9 @@ struct EtcdClient: OptimisticStore {
   }
 
   private static func field(_ name: String, of value: Value) throws -> Value {
-    guard let field = value[name] else { throw ClientError.unknown("the response has no \(name)") }
+    guard let field = value[name] else {
+      throw ClientError.unknown(.init("the response has no \(name)", [.kind("missing-field"), .name(name)]))
+    }
     return field
   }
 
@@ -146,20 +148,20 @@ struct EtcdClient: OptimisticStore {
       try session.close(connection)
       connection = try session.connect(to: session.server, port: port)
       try release()
-      throw ClientError.conflict("the lock is taken")
+      throw ClientError.lockIsTaken
     }
     let key = try Self.field("key", of: receiveReply())
     // Part of the lease has elapsed while the client waited for the lock.
     try renew()
     guard let pair = try call("kv/range", ["key": key])["kvs"]?.elements.first else {
-      throw ClientError.failed("the lease has expired")
+      throw ClientError.leaseExpired
     }
     return try Self.integer("create_revision", of: pair)
   }
 
   func renew() throws {
     let result = try Self.field("result", of: call("lease/keepalive", ["ID": lease]))
-    if result["TTL"] == nil { throw ClientError.failed("the lease has expired") }
+    if result["TTL"] == nil { throw ClientError.leaseExpired }
   }
 
   func release() throws { try call("lease/revoke", ["ID": lease]) }
@@ -181,7 +183,7 @@ struct EtcdClient: OptimisticStore {
   private func compact(_ revision: Value) throws {
     do {
       try call("kv/compaction", ["revision": revision, "physical": .truth(true)])
-    } catch ClientError.failed(let reason) where reason.contains(Self.compacted) {}
+    } catch ClientError.failed(let reason) where reason.description.contains(Self.compacted) {}
   }
 
   private mutating func closeWatch() throws {
@@ -210,8 +212,8 @@ struct EtcdClient: OptimisticStore {
     var events: [Value] = []
     while let stream = watchStream, nextRevision <= latest {
       guard try session.waitForInput(on: stream, timeout: Self.maxWait) else {
-        throw ClientError.failed(
-          "the watch has stopped before revision \(nextRevision), and the store is at \(latest)")
+        let detail = "the watch has stopped before revision \(nextRevision), and the store is at \(latest)"
+        throw ClientError.failed(.init(detail, code: "watch-stalled"))
       }
       let result = try Self.field("result", of: session.receive(on: stream, Self.parseStreamedObject))
       if result["canceled"] == .truth(true) {
@@ -239,7 +241,7 @@ struct EtcdClient: OptimisticStore {
     var line: [UInt8] = []
     while line.last != UInt8(ascii: "\n") {
       guard let chunk = HTTPMessage.parseChunk(&input) else { return nil }
-      if chunk.isEmpty { throw ClientError.unknown("the server has ended the watch") }
+      if chunk.isEmpty { throw ClientError.unknown(.init("the server has ended the watch", code: "watch-ended")) }
       line += chunk
     }
     return try parse(String(decoding: line, as: UTF8.self))

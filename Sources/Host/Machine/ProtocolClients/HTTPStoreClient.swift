@@ -29,14 +29,17 @@ struct HTTPStoreClient: ProtocolClient {
     if let context = request.traceparent { headers.append("traceparent: \(context)") }
     let response = try exchange("\(method) \(prefix)\(request.key) HTTP/1.1", headers, body: body ?? "")
     guard let status = response.status else {
-      throw ClientError.unknown(errorSummary("found '\(response.start)'; expected an HTTP status line"))
+      let detail = errorSummary("found '\(response.start)'; expected an HTTP status line")
+      throw ClientError.unknown(.init(detail, code: "invalid-reply"))
     }
     let text = response.text[...].trimmingWhitespace
     if status == Self.notFound, method != "PUT" { return .null }
-    if status >= 500 || Self.ambiguousStatuses.contains(status) {
-      throw ClientError.unknown(errorSummary("\(status) \(text)"))
+    if status >= 300 {
+      let message = errorSummary("\(status) \(text)")
+      let reason = FailureReason(message, [.name("http \(status)"), .message(message)])
+      let isAmbiguous = status >= 500 || Self.ambiguousStatuses.contains(status)
+      throw isAmbiguous ? ClientError.unknown(reason) : ClientError.failed(reason)
     }
-    if status >= 300 { throw ClientError.failed(errorSummary("\(status) \(text)")) }
     return method == "GET" && !text.isEmpty ? try parseValue(text) : .null
   }
 

@@ -51,6 +51,8 @@ final class InProcessClient: HostedProcess {
   private var current: (request: ClientRequest, deadline: Instant)?
   /// Whether the current operation is a probe that has yet to close the connections.
   private var mustReconnect = false
+  /// Why the last operation did not succeed. Its JSON line has only the description.
+  private(set) var lastError: FailureReason?
 
   init(
     _ kind: any ProtocolClient.Type, _ setup: ClientSetup, timeout: Nanoseconds, firstServer: String, seed: UInt64,
@@ -81,6 +83,7 @@ final class InProcessClient: HostedProcess {
     let request = ClientRequest(fields: fields)
     current = (request, host.clock + (request.timeout ?? timeout))
     mustReconnect = request.reconnects
+    lastError = nil
   }
 
   /// Continues the current operation, and returns its outcome if it has ended.
@@ -98,17 +101,17 @@ final class InProcessClient: HostedProcess {
       firstServer = nil
     }
     guard let request = current?.request, let result = run(request, on: request.server) else { return nil }
-    func outcome(_ type: Value, _ error: String) -> [String: Value] { ["type": type, "error": .text(error)] }
-    func disconnecting(_ type: Value, _ error: String) -> [String: Value] {
+    func disconnecting(_ type: Value, _ error: FailureReason) -> [String: Value] {
       peers.removeAll { $0.session.server == request.server }
       return outcome(type, error)
     }
     switch result {
     case .success(let value): return ["type": "ok", "value": value]
-    case .failure(ClientError.conflict(let reason)): return outcome("fail", "conflict: \(reason)")
+    case .failure(ClientError.conflict(let reason)):
+      return outcome("fail", FailureReason("conflict: \(reason)", reason.clues))
     case .failure(ClientError.failed(let reason)): return disconnecting("fail", reason)
     case .failure(ClientError.unknown(let reason)): return disconnecting("info", reason)
-    case .failure(ClientError.malformed(let reason)): return disconnecting("malformed", reason)
+    case .failure(ClientError.malformed(let reason)): return disconnecting("malformed", FailureReason(reason, []))
     case .failure(let error): preconditionFailure("a protocol client threw \(error)")
     }
   }
@@ -116,7 +119,12 @@ final class InProcessClient: HostedProcess {
   private func expire() -> [String: Value]? {
     guard let current, current.deadline <= host.clock else { return nil }
     disconnectAll()
-    return ["type": "info", "error": "timeout"]
+    return outcome("info", .timeout)
+  }
+
+  private func outcome(_ type: Value, _ error: FailureReason) -> [String: Value] {
+    lastError = error
+    return ["type": type, "error": .text(error.description)]
   }
 
   /// Connects to a server if necessary, and performs the request if there is one. Returns nil while that is pending.

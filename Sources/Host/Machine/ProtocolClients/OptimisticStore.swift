@@ -76,7 +76,7 @@ extension OptimisticStore {
       let old = try get(key)
       if try compareAndSet(key, from: old, to: change(old)) { return old }
     }
-    throw ClientError.conflict("the key keeps changing")
+    throw ClientError.conflict(.init("the key keeps changing", code: "conflict"))
   }
 
   // MARK: Workloads
@@ -158,7 +158,7 @@ extension OptimisticStore {
     let result = try ClientError.failing { try body(&transaction) }
     self = transaction.store
     guard try write(transaction.writes, ifUnchanged: transaction.versions) else {
-      throw ClientError.conflict("a key has changed since it was read")
+      throw ClientError.conflict(.init("a key has changed since it was read", code: "conflict"))
     }
     return result
   }

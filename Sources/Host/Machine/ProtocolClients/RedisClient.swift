@@ -54,7 +54,7 @@ struct RedisClient: OptimisticStore {
     let address = try sentinel.call(["sentinel", "get-master-addr-by-name", name])
     let parts = address.elements.compactMap(\.text)
     guard parts.count == 2, let port = UInt16(parts[1]) else {
-      throw ClientError.failed("the sentinel does not know the primary '\(name)'")
+      throw ClientError.failed(.init("the sentinel does not know the primary '\(name)'", code: "unknown-primary"))
     }
     if address != primaryAddress { try connect(to: parts[0], port: port) }
     primaryAddress = address
@@ -117,12 +117,12 @@ struct RedisClient: OptimisticStore {
       if let text = Self.text(token) { return try parseInteger(text) }
       try session.sleep(for: Self.lockRetryDelay)
     }
-    throw ClientError.conflict("the lock is taken")
+    throw ClientError.lockIsTaken
   }
 
   func renew() throws {
     let extended = try call("eval", Self.extendScript, "1", "lock", lockOwner, leaseMilliseconds)
-    if extended == .null || extended == 0 { throw ClientError.failed("the lease has expired") }
+    if extended == .null || extended == 0 { throw ClientError.leaseExpired }
   }
 
   func release() throws { try call("eval", Self.extendScript, "1", "lock", lockOwner, "0") }
@@ -163,7 +163,8 @@ private struct RedisConnection {
     case "-":
       // An error within the reply to EXEC does not undo the transaction's other commands.
       let isRejected = depth == 0 && rejections.contains(where: rest.hasPrefix)
-      throw isRejected ? ClientError.failed(errorSummary(rest)) : ClientError.unknown(errorSummary(rest))
+      let reason = FailureReason(quoting: errorSummary(rest))
+      throw isRejected ? ClientError.failed(reason) : ClientError.unknown(reason)
     case "$":
       guard case let length = Int(try parseInteger(rest)), length >= 0 else { return .null }
       guard let bytes = input.takeBytes(length), input.takeLine() != nil else { return nil }
@@ -178,7 +179,9 @@ private struct RedisConnection {
         elements.append(element)
       }
       return .list(elements)
-    default: throw ClientError.unknown(errorSummary("found '\(line)'; expected a Redis reply"))
+    default:
+      let detail = errorSummary("found '\(line)'; expected a Redis reply")
+      throw ClientError.unknown(.init(detail, code: "invalid-reply"))
     }
   }
 }

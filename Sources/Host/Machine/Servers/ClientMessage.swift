@@ -34,7 +34,7 @@ package struct ClientMessage {
     guard let fields = Value(line: line), let kind = fields["type"]?.text.flatMap(Kind.init) else {
       throw Self.unexpected(line, "a JSON object with the `type` invoke, ok, fail, info, malformed or violation")
     }
-    if kind == .violation { throw Self.failedAssertion(fields["error"]?.description ?? "an assertion failed") }
+    if kind == .violation { throw Self.failedAssertion(fields["error"]?.description) }
     self.line = line
     self.fields = fields
     self.kind = kind
@@ -53,8 +53,10 @@ package struct ClientMessage {
     ProcessFailure(brokenClient: "wrote '\(line.prefix(maxQuotedLength))'; expected \(expected)")
   }
 
-  fileprivate static func failedAssertion(_ reason: String) -> ProcessFailure {
-    ProcessFailure(violating: "client-assertion", "reported: \(reason)", clues: [.message(reason)])
+  fileprivate static func failedAssertion(_ reason: String?) -> ProcessFailure {
+    ProcessFailure(
+      violating: "client-assertion", "reported: \(reason ?? "an assertion failed")", clues: [.message(reason ?? "")]
+    )
   }
 
   /// Converts an empty list to null, because a key with an empty list is equivalent to an absent key.

@@ -87,7 +87,7 @@ final class CommandClient: HostRole {
         self.end(call, with: outcome, on: host)
       } else if call.deadline <= host.clock {
         try host.log("[\(call.request.rawValue)] (killed at the timeout)")
-        end(call, with: .unknown("timeout"), on: host)
+        end(call, with: .timedOut, on: host)
       } else {
         calls.append(call)
       }

@@ -79,10 +79,11 @@ final class LineClient: HostRole {
         process = nil
         noteReplacement(on: host)
       }
-      end(with: .unknown("timeout"), on: host)
+      end(with: .timedOut, on: host)
     }
     while let first = waiting.first, first.deadline <= host.clock {
-      host.effects.append(.reply(waiting.removeFirst().request, .failed("the client was busy until the timeout")))
+      let outcome = Outcome(.fail, because: .init("the client was busy until the timeout", code: "client-is-busy"))
+      host.effects.append(.reply(waiting.removeFirst().request, outcome))
     }
     guard current == nil, !owesResponse, let next = waiting.popFirst() else { return }
     try send(next, on: host)
@@ -156,7 +157,9 @@ final class LineClient: HostRole {
       guard let current else { throw message.unexpected("one line for each operation") }
       var operation = current.operation
       operation.server = current.server
-      end(with: try message.outcome(of: operation, chosenBy: .workload), on: host)
+      var outcome = try message.outcome(of: operation, chosenBy: .workload)
+      outcome.errorClues = (process as? InProcessClient)?.lastError?.clues
+      end(with: outcome, on: host)
     }
     guard let end = process.end else { return }
     let failure = host.failure(after: end, of: process)

@@ -62,13 +62,18 @@ struct OperationCommand: Hashable, Sendable {
     if miss?.find(in: all) != nil { return operation.function == .get ? .ok(.null) : .mismatch }
     let isFailed = fail?.find(in: all) != nil
     guard !isFailed, end == .exited(0), let response = ok.map({ $0.find(in: text) }) ?? text else {
-      let reason = (output + errors).last { !$0.isEmpty }.map { String($0.prefix(200)) }
-      return Outcome(isFailed ? .fail : .info, error: reason ?? "the command \(end)")
+      let kind: OutcomeKind = isFailed ? .fail : .info
+      guard let reason = (output + errors).last(where: { !$0.isEmpty }) else {
+        return Outcome(kind, because: FailureReason("the command \(end)", [.kind("command"), end.clue]))
+      }
+      return Outcome(kind, error: String(reason.prefix(200)))
     }
     if operation.function == .get { return .ok(try Self.integers(in: response, readsLists: readsLists)) }
     // The remaining register functions have no result. All other functions return the output.
     guard !Register.functions.contains(operation.function) else { return .ok() }
-    guard !response.isEmpty else { return .unknown("the command printed nothing") }
+    guard !response.isEmpty else {
+      return Outcome(.info, because: .init("the command printed nothing", code: "no-output"))
+    }
     // `07` and `7` are different identifiers.
     guard let number = Int64(response), String(number) == response else { return .ok(.text(response)) }
     return .ok(.integer(number))
