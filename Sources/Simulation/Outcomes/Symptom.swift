@@ -7,7 +7,7 @@ import FaultlinePrimitives
 package struct Symptom: Hashable, Sendable, Codable {
   /// The number of words of names and messages that an ID shows. A hash stands for the others.
   private static let shownWords = 5
-  private static let hashLength = 4
+  private static let hashLength = 8
   private static let maxWordLength = 24
   /// Words that belong to the format of a log line, and not to its message.
   private static let ignoredWords: Set<String> = [
@@ -16,6 +16,8 @@ package struct Symptom: Hashable, Sendable, Codable {
   ]
   /// Words that are followed by a number that names an error, and does not count something.
   private static let wordsBeforeCodes: Set<String> = ["code", "errno", "signal", "sqlstate", "status"]
+  private static let pathPunctuation: Set<Character> = [".", "/", "_"]
+  private static let quotationMarks: Set<Character> = ["\"", "'", "`", "“", "”", "‘", "’"]
   /// The checks whose names add nothing to their clues.
   private static let unnamedChecks = ["process-runs", "assertion"]
   private static let signalNames: [Int32: String] = [
@@ -94,18 +96,29 @@ package struct Symptom: Hashable, Sendable, Codable {
   }
 
   private static func words(in text: some StringProtocol) -> [String] {
-    text.lowercased().split { !$0.isLetter && !$0.isNumber }.map(String.init)
+    text.lowercased().split(whereSeparator: separatesWords).map(String.init)
+  }
+
+  private static func separatesWords(_ character: Character) -> Bool { !character.isLetter && !character.isNumber }
+
+  /// Whether a word of `text` is in quotes, or part of a path.
+  private static func isDelimited(_ word: Substring, in text: String) -> Bool {
+    let neighbors = [text[..<word.startIndex].last ?? " ", text[word.endIndex...].first ?? " "]
+    return neighbors.contains(where: pathPunctuation.contains) || neighbors.allSatisfy(quotationMarks.contains)
   }
 
   /// Returns the words of a message without those that differ between occurrences, such as times, counts and hashes.
   package static func significantWords(in message: String) -> [String] {
     // glibc prints the source of an assertion, after a file and a function that a refactoring changes.
     if let assertion = message.firstRange(of: "Assertion `") { return words(in: message[assertion.lowerBound...]) }
-    let all = words(in: message)
-    return zip([""] + all, all).compactMap { previous, word in
-      if wordsBeforeCodes.contains(previous), word.contains(where: \.isNumber) { return word }
+    let text = message.lowercased()
+    let all = text.split(whereSeparator: separatesWords)
+    return zip([""] + all, all).compactMap { previous, token -> String? in
+      let word = String(token)
+      if wordsBeforeCodes.contains(String(previous)), word.contains(where: \.isNumber) { return word }
       let letters = word.filter(\.isLetter)
-      // A single letter is usually part of a log format, such as the role of a Redis server.
+      if word.count == 1, letters == word, isDelimited(token, in: text) { return word }
+      // Any other single letter is usually part of a log format, such as the role of a Redis server.
       guard letters.count > 1, !ignoredWords.contains(letters) else { return nil }
       // `crc32` and `node2` are names with a number, unlike `15ms` and `fe80`. Chinese has no spaces around numbers.
       let isName = word.hasPrefix(letters) && letters.count > 2 && !letters.allSatisfy(\.isHexDigit)

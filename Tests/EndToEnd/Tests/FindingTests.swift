@@ -229,10 +229,10 @@ struct FindingTests {
       return try project.states(
         "hunt", "store.yaml", "--runs=6", "--jobs=1", "--shrink=1ms", "--fresh", "--no-report", "--fail-fast")
     }
-    try project.accept("exit-1-cannot-open-db-locked")
-    #expect(try hunt(failingWith: "locked").states["exit-1-cannot-open-db-locked"] == "accepted")
+    try project.accept("exit-1-cannot-open-a-db-locked")
+    #expect(try hunt(failingWith: "locked").states["exit-1-cannot-open-a-db-locked"] == "accepted")
     let other = try hunt(failingWith: "corrupt")
-    #expect(other.status == 1 && other.states["exit-1-cannot-open-db-corrupt"] == "new")
+    #expect(other.status == 1 && other.states["exit-1-cannot-open-a-db-corrupt"] == "new")
   }
 
   @Test("A findings file that cannot be read is an error")

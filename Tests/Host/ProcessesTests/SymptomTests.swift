@@ -76,7 +76,8 @@ struct SymptomTests {
     arguments: [
       ("worker ended with exit code 3", "worker ended with exit code 4"), ("crc32 mismatch", "sha256 mismatch"),
       ("TransactionCoordinatorFencedError", "TransactionCoordinatorFencingError"), ("记录17损坏", "记录17丢失"),
-      ("Assertion `n > 0' failed.", "Assertion `i < n' failed."),
+      ("Assertion `n > 0' failed.", "Assertion `i < n' failed."), ("cannot open a.db", "cannot open b.db"),
+      ("no table 'x'", "no table 'y'"),
     ])
   func differentWords(first: String, second: String) {
     #expect(symptom(first).id != symptom(second).id)
@@ -87,6 +88,7 @@ struct SymptomTests {
     arguments: [
       ("cannot open “a.db”", #"cannot open "a.db""#), ("node1 failed after 15ms", "node2 failed after 2s"),
       ("error: bad checksum fe80a1", "error: bad checksum 03bc77"),
+      ("7:M cannot read /n1/wal-1.log from 'n1:80'", "9:S cannot read /n2/wal-7.log from 'n2:81'"),
       ("error: attempt 1 failed\nerror: attempt 2 failed", "error: attempt 1 failed"),
       ("Error: closed\n    at read (a.js:1:2)", "Error: closed\n    at write (b.js:3:4)"),
     ])
