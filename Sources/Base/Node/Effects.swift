@@ -31,7 +31,8 @@ public enum ProgramEffect<Message: Sendable, Record: Sendable, Response: Sendabl
   /// generate requests. The ID must be unique in the run. A `reply` effect completes the operation.
   case begin(RequestID, Boxed<Operation>)
   /// Emits a line of process output. If the run fails, its report lists the highlighted lines as possible causes.
-  case output(String, isHighlighted: Bool)
+  /// A note comes from the host, and says what happened to the process.
+  case output(String, isHighlighted: Bool, isNote: Bool = false)
   /// Completes a client request with the given response.
   case reply(RequestID, Response)
   /// Terminates the process, because it cannot continue safely after a failed write or because a restart would

@@ -11,6 +11,8 @@ package struct TrialRecord: Codable, Sendable {
   package let verdict: Verdict
   /// The symptoms of the failure, followed by those of the exits that did not end the run.
   package var symptoms: [Symptom]
+  /// See `RunResult.groupID`; nil unless the run is inconclusive.
+  package var inconclusiveID: String?
   /// Whether the run ended before its history could be checked.
   package var endedEarly = false
   package var mayHideFailure = false
@@ -46,6 +48,7 @@ package struct TrialRecord: Codable, Sendable {
     verdict = result.verdict
     self.symptoms = symptoms
     for exit in result.allowedExits where !shows(exit.id) { self.symptoms.append(exit) }
+    if verdict == .inconclusive { inconclusiveID = result.groupID }
     endedEarly = result.stop != .reached || result.recovery?.isComplete == false
     mayHideFailure = result.mayHideFailure
     if !result.usage.isEmpty { usage = result.usage }

@@ -98,14 +98,9 @@ struct StoredTrials {
     try results.store(notes: findings + [("plan", "", plan), ("corpus", "", inherited)], of: scenario)
   }
 
-  /// The number of words that tell reasons apart. Later words are usually details of one run.
-  private static let wordsOfReason = 12
-
   /// The inconclusive runs by reason, the most frequent first.
   var inconclusiveRuns: [[TrialRun]] {
-    let groups = ledger.runs.filter { $0.record.verdict == .inconclusive }.grouped {
-      Symptom.significantWords(in: $0.sentence).prefix(Self.wordsOfReason)
-    }
+    let groups = ledger.runs.filter { $0.record.verdict == .inconclusive }.grouped(by: \.record.inconclusiveID)
     return groups.map(\.elements).sorted { ($0.count, $1[0].number) > ($1.count, $0[0].number) }
   }
 

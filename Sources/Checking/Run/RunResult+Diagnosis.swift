@@ -171,8 +171,7 @@ private struct NewErrors {
     // The verdict already includes the last client error, unless the client runs tests.
     let runsTests = run.recording.history.first?.name == "test"
     return run.recording.output.lines.filter { line in
-      let isFaultlineMessage = line.text.hasPrefix("(") && line.text.hasSuffix(")")
-      guard !isFaultlineMessage, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
+      guard !line.isNote, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
       return line.looksLikeError
     }
   }

@@ -110,13 +110,15 @@ extension MachineHost {
   }
 
   /// Logs a line from the simulator. Unlike program output, it is never taken for the reason of an exit.
-  func announce(_ line: String) { effects.append(.output(secrets.sanitized(line), isHighlighted: true)) }
+  func announce(_ line: String, isNote: Bool = false) {
+    effects.append(.output(secrets.sanitized(line), isHighlighted: true, isNote: isNote))
+  }
 
-  func note(_ text: String) { announce("(\(text))") }
+  func note(_ text: String) { announce("(\(text))", isNote: true) }
 
-  func log(_ line: String, isHighlighted: Bool = false) throws {
+  func log(_ line: String, isHighlighted: Bool = false, isNote: Bool = false) throws {
     let line = secrets.sanitized(line)
-    effects.append(.output(line, isHighlighted: isHighlighted))
+    effects.append(.output(line, isHighlighted: isHighlighted, isNote: isNote))
     try output.append(line, at: clock)
   }
 

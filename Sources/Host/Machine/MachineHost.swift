@@ -371,7 +371,7 @@ final class MachineHost: @unchecked Sendable {
     // Accessing `wall` makes the simulation record the clock read.
     if turn.readsWall { _ = context.wall }
     if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskCondition.recordError(at: clock) }
-    for note in exchange(&observer.notes, with: []) { announce(note) }
+    for note in exchange(&observer.notes, with: []) { announce(note, isNote: true) }
     for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
     for token in disk?.takeSyncs(of: turn) ?? [] {
       effects.append(.replace(FileID(0), with: DirectoryRecord()))

@@ -8,6 +8,8 @@ package struct ProcessOutput: Hashable, Sendable {
     package let text: String
     /// Whether the scenario highlights the line as relevant for explaining the run.
     package let isHighlighted: Bool
+    /// Whether Faultline wrote the line, to say what happened to the process.
+    package let isNote: Bool
   }
 
   private static let maxBytes = 64 << 20
@@ -19,7 +21,9 @@ package struct ProcessOutput: Hashable, Sendable {
 
   package init() {}
 
-  package mutating func append(_ text: String, of process: Int, at now: Instant, isHighlighted: Bool) {
+  package mutating func append(
+    _ text: String, of process: Int, at now: Instant, isHighlighted: Bool, isNote: Bool = false
+  ) {
     guard bytes <= Self.maxBytes else { return }
     var text = text
     if text.utf8.count > Self.maxLineLength {
@@ -27,6 +31,6 @@ package struct ProcessOutput: Hashable, Sendable {
     }
     bytes += text.utf8.count + 64
     if bytes > Self.maxBytes { text = "… Output limit exceeded. All further lines are omitted." }
-    lines.append(Line(at: now, process: process, text: text, isHighlighted: isHighlighted))
+    lines.append(Line(at: now, process: process, text: text, isHighlighted: isHighlighted, isNote: isNote))
   }
 }

@@ -114,7 +114,8 @@ extension Simulation {
       foldEffect(index, directory ? 7 | 1 << 8 : 7, token.rawValue)
       beginSync(token, directory: directory, of: index)
     case .begin(let request, let operation): begin(operation.value, request.rawValue, by: index)
-    case .output(let line, let isHighlighted): write(line, isHighlighted: isHighlighted, by: index)
+    case .output(let line, let isHighlighted, let isNote):
+      write(line, isHighlighted: isHighlighted, isNote: isNote, by: index)
     case .reply(let request, let response):
       foldEffect(index, 8, request.rawValue)
       finish(request, response, of: index)
@@ -139,9 +140,13 @@ extension Simulation {
     }
   }
 
-  @usableFromInline mutating func write(_ line: String, isHighlighted: Bool, by index: Int) {
+  @usableFromInline mutating func write(_ line: String, isHighlighted: Bool, isNote: Bool, by index: Int) {
     if plan.digests { processes[index].digest.fold(bytes: Array(line.utf8)) }
-    output.append(line, of: index, at: now, isHighlighted: isHighlighted)
+    output.append(line, of: index, at: now, isHighlighted: isHighlighted, isNote: isNote)
+  }
+
+  mutating func note(_ text: String, on index: Int) {
+    write("(\(text))", isHighlighted: true, isNote: true, by: index)
   }
 
   @inlinable

@@ -89,8 +89,7 @@ struct FeatureExtractor {
     let firstCrashes = Dictionary(
       crashes.flatMap { crash in crash.hosts.map { ($0.index, crash.from) } }, uniquingKeysWith: min)
     for line in result.recording.output.lines where line.process < result.scenario.cluster.nodes.count {
-      let isHostMessage = line.isHighlighted && line.text.hasPrefix("(")
-      guard !isHostMessage, case let pattern = Self.pattern(ofLine: line.text), !pattern.isEmpty else { continue }
+      guard !line.isNote, case let pattern = Self.pattern(ofLine: line.text), !pattern.isEmpty else { continue }
       while let change = roleChanges.first, change.at < line.at {
         roleChanges.removeFirst()
         if change.event == .leads(true) { leaders.insert(change.process) } else { leaders.remove(change.process) }

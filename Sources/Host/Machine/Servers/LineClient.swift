@@ -74,7 +74,7 @@ final class LineClient: HostRole {
     }
     if current?.deadline ?? .never <= host.clock {
       owesResponse = settings.client.isKept
-      try host.log(owesResponse ? "(timed out)" : "(killed at the timeout)")
+      try host.log(owesResponse ? "(timed out)" : "(killed at the timeout)", isNote: true)
       if !owesResponse {
         process = nil
         noteReplacement(on: host)

@@ -276,6 +276,6 @@ extension Simulation {
       faults.records[fault.index].occurrences[fault.occurrence].failure ?? "on \(plan.names[host.index]): \(reason)"
     faults.records[fault.index].occurrences[fault.occurrence].failure = failure
     noteInterruption(of: fault, failure: failure)
-    write("(the action “\(fault.action.kind)” fails: \(reason))", isHighlighted: true, by: host.index)
+    note("the action “\(fault.action.kind)” fails: \(reason)", on: host.index)
   }
 }

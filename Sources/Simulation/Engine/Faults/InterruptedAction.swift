@@ -59,9 +59,7 @@ extension Simulation {
       faults.records[fault.index].occurrences[fault.occurrence].failure = nil
     }
     faults.active.append(fault)
-    write(
-      "(the interrupted action “\(fault.action.kind)” resumes)", isHighlighted: true, by: progress.turns[0][0].index
-    )
+    note("the interrupted action “\(fault.action.kind)” resumes", on: progress.turns[0][0].index)
     update(fault)
     queue.push(.faultPhaseEnds(fault.number), at: now)
     queue.push(.faultEnds(fault.number), at: now + limit)

@@ -115,7 +115,7 @@ extension Simulation {
     let losses = plan.system?.losePower(of: index, keeping: survival, at: clocks[index].reading(at: now)) ?? []
     faults.credit(.changesLost, fault: Int32(fault.index), count: UInt64(losses.count))
     // The latest losses come first, and explain most failures.
-    for loss in losses.prefix(20) { write("(\(loss))", isHighlighted: true, by: index) }
+    for loss in losses.prefix(20) { note(loss.description, on: index) }
     faults.records[fault.index].occurrences[fault.occurrence].losses += losses
   }
 
