@@ -50,7 +50,8 @@ struct ScorePlan {
     let references = try inputs.map { try Self.references(of: $0.file) }
     let common = Policy.included.filter { policy in references.allSatisfy { $0.included.contains(policy) } }
     let names = ([Policy.none.name] + (named ?? common.map(\.name))).distinct
-    let scored = names.map { ($0, Tree.word($0).description) } + programs.map { ($0.name, $0.yaml) }
+    // The name of a fixed configuration is a YAML map, and must not be quoted.
+    let scored = names.map { ($0, $0) } + programs.map { ($0.name, $0.yaml) }
     policies = scored.map(\.0)
     for (input, references) in zip(inputs, references) {
       let given = settings + references.costs
