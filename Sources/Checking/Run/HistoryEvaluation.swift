@@ -128,7 +128,7 @@ extension ClientMeasures {
     guard let last = failed.last else { return [] }
     let server = field("server", of: last).map { " on \($0)" } ?? ""
     return [
-      "\(failed.count) of the \(times.count) final reads failed, the last one\(server) with: \(error(of: last) ?? "no error")"
+      "\(failed.count) of the \(times.count) final reads failed, the last one\(server) with: \(error(of: last)?.description ?? "no error")"
     ]
   }
 }
