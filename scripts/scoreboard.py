@@ -31,7 +31,6 @@ ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redi
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
 JEPSEN = "https://jepsen.io/analyses"
 CONTROL_SEEDS = 3
-NO_EFFECT = "no fault was triggered|had no effect|found no target|did not begin|” failed on "
 MODES = ["guided", "independent"]
 # The mode `without-line` is a guided hunt that ignores the signal `line`.
 SIGNALS = ["call", "state", "line", "function", "progress", "remediation", "aim"]
@@ -331,7 +330,7 @@ def run_scenario(scenario, *settings, output="text"):
 def passes_checks(scenario, *settings):
     """Whether all checks hold in a run. Some faults of a finding that was not shrunk may have no effect."""
     summary = json.loads(run_scenario(scenario, *settings, output="json")[1])
-    checks = [each for each in summary["expectations"] if not re.search(NO_EFFECT, each["detail"])]
+    checks = [each for each in summary["expectations"] if not each.get("missed_fault")]
     return summary["verdict"] != "violation" and all(each["verdict"] == "held" for each in checks)
 
 

@@ -258,9 +258,12 @@ package struct Run: Sendable {
     }
     var proof = violations.first?.invariant == evaluation.violations.first?.invariant ? evaluation.proof : nil
     proof?.remark = evaluation.anomalies
-    let extraFindings =
-      (processes?.limit ?? downgraded).map { [$0] }
-      ?? inconclusiveReasons.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) } + defaults
+    let unchecked = inconclusiveReasons.map { reason in
+      var finding = Finding(name: Finding.service, outcome: .inconclusive, detail: reason)
+      if failed.contains(reason) { finding.isMissedFault = true }
+      return finding
+    }
+    let extraFindings = (processes?.limit ?? downgraded).map { [$0] } ?? unchecked + defaults
     let expected =
       isComplete ? evaluator.findings().map(liveness.downgrade) : evaluator.findings(stoppedAt: simulation.now)
     var result = RunResult(

@@ -104,11 +104,14 @@ package struct Finding: Hashable, Sendable, Codable {
   package var symptom: Symptom?
   /// The violated invariant, if this finding only refers to that violation.
   package var invariant: String?
+  /// True if the finding only says that a planned fault did not take place; otherwise nil.
+  package var isMissedFault: Bool?
 
   private enum CodingKeys: String, CodingKey {
     case name
     case outcome = "verdict"
     case detail, evidence, invariant
+    case isMissedFault = "missed_fault"
   }
 
   package init(name: String, outcome: Outcome, detail: String) {
