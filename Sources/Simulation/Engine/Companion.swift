@@ -73,20 +73,53 @@ package enum Admission: Equatable {
   }
 }
 
+/// Holds a simulation's companion, if it has one, and caches what the event loop needs to know about it.
+@usableFromInline struct CompanionSlot: Sendable {
+  fileprivate var companion: (any Companion)?
+  /// Whether there is a companion, and whether it has reported a violation. Both flags are cached to avoid copying
+  /// `companion` on every event.
+  @usableFromInline var isAttached = false, isViolated = false
+  @usableFromInline var admitted = AdmittedLinks()
+  /// The pending event at which the companion will next be advanced; nil if none is scheduled.
+  fileprivate var event: EventHandle?
+
+  fileprivate mutating func attach(_ companion: some Companion) {
+    self.companion = companion
+    isAttached = true
+  }
+
+  /// Advances the companion to `now`, then applies a change to its faults.
+  fileprivate mutating func changeFaults(at now: Instant, _ change: (inout any Companion) -> Void) {
+    companion!.run(until: now)
+    change(&companion!)
+    companion!.faultsChanged(at: now)
+    admitted.removeAll()
+  }
+
+  /// Updates the caches after the companion has changed. Returns the time of its next event, and its new log entries.
+  fileprivate mutating func refresh() -> (nextEvent: Instant?, log: [LogEntry]) {
+    let (next, changes, entries) = companion!.takeProgress()
+    isViolated = !companion!.violations.isEmpty
+    if exchange(&admitted.statusChanges, with: changes) != changes { admitted.removeAll() }
+    return (next, entries)
+  }
+}
+
 /// Which processes of a host a fault affects.
 package enum FaultScope: Sendable {
   case program, companion, both
 }
 
 extension Simulation {
+  package var companion: (any Companion)? { companionSlot.companion }
+
   /// Attaches a companion simulation.
   ///
   /// - Precondition: neither simulation has run, and the companion's plan has the same faults and sets
   ///   `isCompanion`.
   package mutating func attach(_ companion: some Companion) {
     precondition(events == 0 && companion.simulation.plan.isCompanion)
-    self.companion = companion
-    hasCompanion = true
+    companionSlot.attach(companion)
     scheduleCompanion()
   }
 
@@ -101,28 +134,27 @@ extension Simulation {
   var hostCount: Int { companion?.hostCount ?? processes.count }
 
   @usableFromInline mutating func runCompanion() {
-    companion!.run(until: now)
+    companionSlot.companion!.run(until: now)
     scheduleCompanion()
   }
 
   /// Advances the companion to the current time, then applies a change to its faults.
   mutating func changeCompanion(_ change: (inout any Companion) -> Void) {
-    guard hasCompanion else { return }
-    companion!.run(until: now)
-    change(&companion!)
-    companion!.faultsChanged(at: now)
-    admitted.removeAll()
+    guard companionSlot.isAttached else { return }
+    companionSlot.changeFaults(at: now, change)
     scheduleCompanion()
   }
 
   @usableFromInline mutating func companionAdmits(from: Int32, to: Int, link: Int) -> Bool {
     let wall = clocks[to].wall(clocks[to].reading(at: now))
     var isChanged = false
-    let admission = companion!.admission(
+    let admission = companionSlot.companion!.admission(
       from: Int(from), to: to, link: link, wall: wall, at: now, isChanged: &isChanged)
     if isChanged { scheduleCompanion() }
     // Even with maximum drift and slew, a wall clock runs at less than three times the true rate.
-    if case .acceptedUntil(let end) = admission { admitted.insert(link, until: now + (end - wall) / 3, at: now) }
+    if case .acceptedUntil(let end) = admission {
+      companionSlot.admitted.insert(link, until: now + (end - wall) / 3, at: now)
+    }
     return admission != .refused
   }
 
@@ -130,20 +162,18 @@ extension Simulation {
     foldEffect(index, 15, UInt64(request.rawValue))
     let context = span.flatMap { telemetry.context(of: $0, in: index) }
     let wall = clocks[index].wall(clocks[index].reading(at: now))
-    if let status = companion!.handle(request, of: index, context, wall: wall, at: now) {
+    if let status = companionSlot.companion!.handle(request, of: index, context, wall: wall, at: now) {
       schedule(.admin(status), for: index, at: now)
     }
     scheduleCompanion()
   }
 
   private mutating func scheduleCompanion() {
-    let (next, changes, entries) = companion!.takeProgress()
-    companionIsViolated = !companion!.violations.isEmpty
-    if exchange(&admitted.statusChanges, with: changes) != changes { admitted.removeAll() }
+    let (next, entries) = companionSlot.refresh()
     for entry in entries { log(entry.kind, entry.process, "identity: " + entry.text) }
     guard let next else { return }
-    if let handle = companionEvent, queue.rearm(handle, at: next) != nil { return }
-    companionEvent = queue.push(.companion, at: next)
+    if let handle = companionSlot.event, queue.rearm(handle, at: next) != nil { return }
+    companionSlot.event = queue.push(.companion, at: next)
   }
 
   // MARK: API for companions
@@ -218,7 +248,7 @@ private typealias CompanionProgress = (nextEvent: Instant?, statusChanges: UInt6
 extension Simulation {
   /// Advances a companion's clock, which otherwise moves only when the companion handles an event.
   fileprivate mutating func advanceClock(to time: Instant) {
-    if nextSample <= time { sample(upTo: time) }
+    if telemetry.nextSample <= time { sample(upTo: time) }
     now = time
   }
 

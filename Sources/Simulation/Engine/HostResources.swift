@@ -44,6 +44,89 @@ import FaultlinePrimitives
   @usableFromInline var leakSince = Instant.zero
   /// The scheduled out-of-memory event; nil if the process is not on course to reach its memory limit.
   @usableFromInline var full: EventHandle?
+
+  // MARK: CPU
+
+  /// Accounts for the CPU time used up to `now`. The first job has made progress if `wasWorking`.
+  @inlinable
+  mutating func advanceWork(to now: Instant, wasWorking: Bool) {
+    let elapsed = now - since
+    since = now
+    loaded = loaded + elapsed.share(load)
+    guard wasWorking else { return }
+    let done = elapsed.share(Self.whole - load)
+    worked = worked + done
+    jobs[0].remaining = max(.zero, jobs[0].remaining - done)
+  }
+
+  /// The time that the first job still needs under the current load.
+  @inlinable
+  var timeToCompletion: Nanoseconds { jobs[0].remaining.stretched(over: Self.whole - load) }
+
+  // MARK: Memory
+
+  /// Accounts for the memory leaked up to `now`. Returns the time that was accounted for, or nil if not one byte has
+  /// leaked.
+  @inlinable
+  mutating func advanceLeak(to now: Instant, wasLeaking: Bool) -> Nanoseconds? {
+    let elapsed = now - leakSince
+    guard wasLeaking, elapsed > .zero else {
+      leakSince = now
+      return nil
+    }
+    let lost = elapsed.amount(perSecond: leakRate)
+    guard lost > 0 else { return nil }
+    leaked &+= lost
+    // Fractions of a byte are left for the next call, so that the total does not depend on the number of calls.
+    let settled = min(elapsed, Nanoseconds.until(lost, perSecond: leakRate))
+    leakSince = leakSince + settled
+    return settled
+  }
+
+  @inlinable
+  func memory(_ profile: ResourceProfile) -> UInt64 { profile.idle &+ held &+ retained &+ leaked }
+
+  /// Returns the time until the process reaches its memory limit, or nil if it is not on course to do so.
+  @inlinable
+  func timeToLimit(_ profile: ResourceProfile) -> Nanoseconds? {
+    guard let limit = profile.limit else { return nil }
+    let used = memory(profile)
+    guard used < limit else { return Nanoseconds.zero }
+    return leakRate > 0 ? Nanoseconds.until(limit - used, perSecond: leakRate) : nil
+  }
+
+  // MARK: Readings, start and termination
+
+  /// Returns the usage since the last reading, and begins the next period.
+  @inlinable
+  mutating func takeReading(_ profile: ResourceProfile, at now: Instant) -> ResourceReading {
+    let elapsed = now - readAt
+    let reading = ResourceReading(
+      busy: min(Self.whole, (worked + loaded).millionths(of: elapsed)), own: worked.millionths(of: elapsed),
+      memory: memory(profile), limit: profile.limit)
+    beginPeriod(at: now)
+    return reading
+  }
+
+  @inlinable
+  mutating func beginPeriod(at now: Instant) {
+    worked = .zero
+    loaded = .zero
+    readAt = now
+  }
+
+  mutating func startProcess(at now: Instant) {
+    beginPeriod(at: now)
+    leaked = 0
+    leakSince = now
+  }
+
+  mutating func endProcess() {
+    jobs.removeAll()
+    held = 0
+    retained = 0
+    leaked = 0
+  }
 }
 
 extension Nanoseconds {

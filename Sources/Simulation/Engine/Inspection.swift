@@ -72,11 +72,9 @@ extension Simulation {
         disk.files.damagedRecords.isEmpty ? [] : ["\(disk.files.damagedRecords.count) records torn or damaged"]
       details.append(("disk", (records + unsynced + cached + damagedRecords).joined(separator: ", ")))
     }
-    for timer in 0..<StepLimits.timers {
-      guard let handle = timers[index * StepLimits.timers + timer], let due = queue.time(of: handle) else {
-        continue
-      }
-      details.append(("timer", "\(timer) fires in \(HumanFormat.duration((due - now).count))"))
+    for (timer, event) in timers.scheduled(of: index) {
+      guard let due = queue.time(of: event) else { continue }
+      details.append(("timer", "\(timer.rawValue) fires in \(HumanFormat.duration((due - now).count))"))
     }
     if process.held.count > 0 { details.append(("waiting", "\(process.held.count) messages for a sync")) }
     if !process.backlog.isEmpty { details.append(("backlog", "\(process.backlog.count) inputs")) }

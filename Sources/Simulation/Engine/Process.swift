@@ -8,6 +8,29 @@ import FaultlineTelemetry
   case slow
 }
 
+/// The processes that are down, cached so that each request need not scan all processes.
+@usableFromInline struct DownProcesses: Sendable {
+  /// The indices of the processes, in ascending order.
+  @usableFromInline var indices: ContiguousArray<Int>
+  /// When each process last stopped. Never iterated.
+  private(set) var stoppedAt: [Int: Instant] = [:]
+
+  /// All processes are down until their first start.
+  init(count: Int) { indices = ContiguousArray(0..<count) }
+
+  mutating func insert(_ index: Int, at now: Instant) {
+    indices.insert(index, at: position(of: index))
+    stoppedAt[index] = now
+  }
+
+  mutating func remove(_ index: Int) {
+    let removed = indices.remove(at: position(of: index))
+    precondition(removed == index, "a process that starts must have been down")
+  }
+
+  private func position(of index: Int) -> Int { indices.indices.partitioningIndex { indices[$0] >= index } }
+}
+
 /// A simulated process: its program, the state that persists across restarts, and the state of the current
 /// incarnation.
 @usableFromInline struct Process<P: Program>: Sendable {

@@ -4,13 +4,6 @@ import FaultlinePrimitives
 
 /// Applies clock changes and reschedules the affected timers.
 extension Simulation {
-  @usableFromInline struct FrozenTimer: Hashable, Sendable {
-    let process: Int
-    let timer: TimerID
-    /// The monotonic time remaining until the timer fires.
-    var remaining: Nanoseconds
-  }
-
   /// Updates the drift, slew and frozen state of a host's clocks.
   mutating func updateClocks(of index: Int, _ state: HostState) {
     let drift = state.drift
@@ -22,17 +15,13 @@ extension Simulation {
       clocks[index].run(drift: drift, frozen: frozen, slew: slew, at: now)
       return
     }
-    var waiting = frozenTimers.filter { $0.process == index }
-    frozenTimers.removeAll { $0.process == index }
-    for timer in 0..<StepLimits.timers {
-      let id = TimerID(UInt8(timer))
-      guard let handle = timers[index * StepLimits.timers + timer], let due = queue.time(of: handle) else {
-        continue
-      }
+    var waiting = timers.takeFrozen(of: index)
+    for (timer, event) in timers.scheduled(of: index) {
+      guard let due = queue.time(of: event) else { continue }
       // The scheduler may have delayed the timer past its deadline.
       let remaining = max(.zero, clock.reading(at: due) - clock.reading(at: now))
-      waiting.append(FrozenTimer(process: index, timer: id, remaining: remaining))
-      cancelTimer(id, of: index)
+      waiting.append(TimerTable.Frozen(process: index, timer: timer, remaining: remaining))
+      cancelTimer(timer, of: index)
     }
     clocks[index].run(drift: drift, frozen: frozen, slew: slew, at: now)
     for each in waiting { setTimer(each.timer, of: index, after: each.remaining) }
@@ -53,11 +42,7 @@ extension Simulation {
     // The operating system uses zero-delay timers to handle packets, which must work even while the clock is
     // frozen.
     if remaining == .zero, plan.system != nil { return setTimer(timer, of: index, at: now) }
-    frozenTimers.append(FrozenTimer(process: index, timer: timer, remaining: remaining))
-  }
-
-  @usableFromInline mutating func cancelFrozenTimer(_ timer: TimerID, of index: Int) {
-    frozenTimers.removeAll { $0.process == index && $0.timer == timer }
+    timers.frozen.append(TimerTable.Frozen(process: index, timer: timer, remaining: remaining))
   }
 
   static func clocks(_ plan: SimulationPlan<P>, _ choices: Choices) -> ContiguousArray<HostClock> {

@@ -118,7 +118,8 @@ extension Simulation {
     case .work(let work, let demand):
       (.process, "begins work \(work.rawValue) of \(HumanFormat.duration(demand.time.count))")
     case .retain(let bytes): (.process, "retains \(bytes) bytes of memory")
-    case .identity(let request, _): hasCompanion ? (.process, "calls its identity agent: \(request)") : nil
+    case .identity(let request, _):
+      companionSlot.isAttached ? (.process, "calls its identity agent: \(request)") : nil
     case .readResources: (.process, "reads its resource usage")
     case .restart(let endpoint): (.process, "requests a restart of \(plan.names[endpoint.host.index])")
     }

@@ -223,7 +223,8 @@ extension Simulation {
       return
     }
     let target = Int(delivery.to)
-    if hasCompanion, !admitted.contains(number, at: now), processes[target].state != .down,
+    if companionSlot.isAttached, !companionSlot.admitted.contains(number, at: now),
+      processes[target].state != .down,
       !companionAdmits(from: delivery.from, to: target, link: number)
     {
       dropUnauthenticated(on: number)

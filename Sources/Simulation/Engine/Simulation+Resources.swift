@@ -34,14 +34,9 @@ extension Simulation {
   /// Accounts for the CPU time used up to now.
   @inlinable
   mutating func advanceWork(of index: Int) {
-    let elapsed = now - resources[index].since
-    guard elapsed > .zero else { return }
-    resources[index].since = now
-    resources[index].loaded = resources[index].loaded + elapsed.share(resources[index].load)
-    guard !resources[index].jobs.isEmpty, processes[index].state != .paused else { return }
-    let done = elapsed.share(HostResources.whole - resources[index].load)
-    resources[index].worked = resources[index].worked + done
-    resources[index].jobs[0].remaining = max(.zero, resources[index].jobs[0].remaining - done)
+    guard resources[index].since < now else { return }
+    let wasWorking = !resources[index].jobs.isEmpty && processes[index].state != .paused
+    resources[index].advanceWork(to: now, wasWorking: wasWorking)
   }
 
   /// Schedules the first job's completion event, or cancels the event if no job is running.
@@ -53,7 +48,7 @@ extension Simulation {
       resources[index].completion = nil
       return
     }
-    let time = resources[index].jobs[0].remaining.stretched(over: HostResources.whole - resources[index].load)
+    let time = resources[index].timeToCompletion
     if let handle = resources[index].completion, queue.rearm(handle, at: now + time) != nil { return }
     resources[index].completion = queue.push(.work(Int32(truncatingIfNeeded: index)), at: now + time)
   }
@@ -82,52 +77,30 @@ extension Simulation {
   /// Accounts for the memory leaked up to now.
   @inlinable
   mutating func advanceLeak(of index: Int) {
-    let elapsed = now - resources[index].leakSince
-    let rate = resources[index].leakRate
-    guard rate > 0, elapsed > .zero, processes[index].state != .down else {
-      resources[index].leakSince = now
-      return
-    }
-    let lost = elapsed.amount(perSecond: rate)
-    guard lost > 0 else { return }
-    resources[index].leaked &+= lost
-    // Fractions of a byte are left for the next call, so that the total does not depend on the number of calls.
-    let settled = min(elapsed, Nanoseconds.until(lost, perSecond: rate))
-    resources[index].leakSince = resources[index].leakSince + settled
+    let wasLeaking = resources[index].leakRate > 0 && processes[index].state != .down
+    guard let settled = resources[index].advanceLeak(to: now, wasLeaking: wasLeaking) else { return }
     faults.creditLeaks(of: processes[index].endpoint.host, over: settled)
-  }
-
-  @inlinable
-  func memory(of index: Int) -> UInt64 {
-    plan.resources.idle &+ resources[index].held &+ resources[index].retained &+ resources[index].leaked
   }
 
   /// Schedules an out-of-memory kill for the time when the process reaches its memory limit.
   @inlinable
   mutating func rescheduleOutOfMemory(of index: Int) {
-    guard let limit = plan.resources.limit, processes[index].state != .down else { return }
+    guard plan.resources.limit != nil, processes[index].state != .down else { return }
     advanceLeak(of: index)
-    let used = memory(of: index)
-    var moment: Instant?
-    if used >= limit {
-      moment = now
-    } else if resources[index].leakRate > 0 {
-      moment = now + Nanoseconds.until((limit - used), perSecond: resources[index].leakRate)
-    }
-    guard let moment else {
+    guard let time = resources[index].timeToLimit(plan.resources) else {
       if let handle = resources[index].full { queue.cancel(handle) }
       resources[index].full = nil
       return
     }
-    if let handle = resources[index].full, queue.rearm(handle, at: moment) != nil { return }
-    resources[index].full = queue.push(.outOfMemory(Int32(truncatingIfNeeded: index)), at: moment)
+    if let handle = resources[index].full, queue.rearm(handle, at: now + time) != nil { return }
+    resources[index].full = queue.push(.outOfMemory(Int32(truncatingIfNeeded: index)), at: now + time)
   }
 
   @usableFromInline mutating func runOutOfMemory(of index: Int) {
     resources[index].full = nil
     advanceLeak(of: index)
     guard processes[index].state != .down, let limit = plan.resources.limit else { return }
-    guard memory(of: index) >= limit else { return rescheduleOutOfMemory(of: index) }
+    guard resources[index].memory(plan.resources) >= limit else { return rescheduleOutOfMemory(of: index) }
     credit(.processesKilled, on: index)
     restart(index, "out of memory")
   }
@@ -137,20 +110,13 @@ extension Simulation {
   /// Resets the CPU and memory leak accounting when a process starts.
   mutating func resetUsage(of index: Int) {
     advanceWork(of: index)
-    resources[index].worked = .zero
-    resources[index].loaded = .zero
-    resources[index].readAt = now
-    resources[index].leaked = 0
-    resources[index].leakSince = now
+    resources[index].startProcess(at: now)
     if resources[index].leakRate > 0 { rescheduleOutOfMemory(of: index) }
   }
 
   /// Discards a terminated process's jobs and frees its memory.
   mutating func discardWork(of index: Int) {
-    resources[index].jobs.removeAll()
-    resources[index].held = 0
-    resources[index].retained = 0
-    resources[index].leaked = 0
+    resources[index].endProcess()
     rescheduleWork(of: index)
     if let handle = resources[index].full { queue.cancel(handle) }
     resources[index].full = nil
@@ -164,15 +130,7 @@ extension Simulation {
   mutating func readResources(of index: Int) {
     advanceWork(of: index)
     advanceLeak(of: index)
-    let elapsed = now - resources[index].readAt
-    let own = resources[index].worked
-    let load = resources[index].loaded
-    let reading = ResourceReading(
-      busy: min(HostResources.whole, (own + load).millionths(of: elapsed)), own: own.millionths(of: elapsed),
-      memory: memory(of: index), limit: plan.resources.limit)
-    resources[index].worked = .zero
-    resources[index].loaded = .zero
-    resources[index].readAt = now
+    let reading = resources[index].takeReading(plan.resources, at: now)
     schedule(.resources(reportedReading(reading, to: index)), for: index, at: now)
   }
 

@@ -135,7 +135,8 @@ extension Simulation {
     case .restart(let endpoint):
       foldEffect(index, 12, endpoint.word)
       requestRestart(of: endpoint, by: index)
-    case .identity(let request, let span): if hasCompanion { askCompanion(request, under: span, for: index) }
+    case .identity(let request, let span):
+      if companionSlot.isAttached { askCompanion(request, under: span, for: index) }
     }
   }
 
@@ -154,24 +155,24 @@ extension Simulation {
 
   @inlinable
   mutating func setTimer(_ timer: TimerID, of index: Int, at time: Instant) {
-    let slot = index &* StepLimits.timers &+ Int(timer.rawValue)
+    let slot = TimerTable.slot(of: timer, in: index)
     if slowProcesses > 0 { removeFromBacklog(timer, of: index) }
-    if let handle = timers[slot], queue.rearm(handle, at: time) != nil { return }
-    timers[slot] = queue.push(.timer(Int32(truncatingIfNeeded: index), timer), at: time)
+    if let handle = timers.events[slot], queue.rearm(handle, at: time) != nil { return }
+    timers.events[slot] = queue.push(.timer(Int32(truncatingIfNeeded: index), timer), at: time)
   }
 
   @inlinable
   mutating func cancelTimer(_ timer: TimerID, of index: Int) {
-    let slot = index &* StepLimits.timers &+ Int(timer.rawValue)
-    if let handle = timers[slot] { queue.cancel(handle) }
-    timers[slot] = nil
-    if !frozenTimers.isEmpty { cancelFrozenTimer(timer, of: index) }
+    let slot = TimerTable.slot(of: timer, in: index)
+    if let handle = timers.events[slot] { queue.cancel(handle) }
+    timers.events[slot] = nil
+    if !timers.frozen.isEmpty { timers.cancelFrozen(timer, of: index) }
     if slowProcesses > 0 { removeFromBacklog(timer, of: index) }
   }
 
   @inlinable
   mutating func fire(_ timer: TimerID, of index: Int) {
-    timers[index &* StepLimits.timers &+ Int(timer.rawValue)] = nil
+    timers.events[TimerTable.slot(of: timer, in: index)] = nil
     switch state(ofProcess: index) {
     case .paused:
       processes[index].backlog.append(.timer(timer))

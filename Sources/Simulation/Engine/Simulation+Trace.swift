@@ -92,7 +92,7 @@ extension Simulation {
       let (state, writes, details) = processes.withUnsafeBufferPointer {
         ($0[index].state, $0[index].disk.journal.pending.count, $0[index].program.details)
       }
-      let shown = hasCompanion ? details + companion!.details(of: index) : details
+      let shown = companionSlot.isAttached ? details + companion!.details(of: index) : details
       recorder.show(index, state, clockErrors: (wall, (reading - now).count), unsynced: writes, shown)
     }
   }

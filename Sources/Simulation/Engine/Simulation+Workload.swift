@@ -52,14 +52,14 @@ extension Simulation {
     }
     guard workload.value.makes(number) else { return }
     let targets = workload.value.targets
-    let live = targets.count - down.count(where: targets.contains)
+    let live = targets.count - down.indices.count(where: targets.contains)
     let mustReconnect = live < targets.count && workload.value.reconnectTime > .zero
     if mustReconnect, sendToUsualTarget(number, workload) { return }
     guard live > 0 else { return }
     let rank = choices.choose(.arrivalTarget, Entities(number), mustReconnect ? 1 : 0, below: UInt64(live))
     var target = targets.lowerBound + Int(rank)
     // Map the index among live targets to a process index by skipping the targets that are down.
-    for index in down where index >= targets.lowerBound && index <= target { target += 1 }
+    for index in down.indices where index >= targets.lowerBound && index <= target { target += 1 }
     invoke(number, at: target, workload)
   }
 
@@ -77,7 +77,7 @@ extension Simulation {
       invoke(number, at: target, workload)
       return true
     }
-    guard let stop = stoppedAt[target], now - stop < workload.value.reconnectTime else { return false }
+    guard let stop = down.stoppedAt[target], now - stop < workload.value.reconnectTime else { return false }
     operations.invoke(number, by: target, at: now)
     operations.lose(of: target, "node is down", at: now)
     return true

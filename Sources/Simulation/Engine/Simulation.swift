@@ -14,14 +14,12 @@ import FaultlineTelemetry
   @usableFromInline package internal(set) var events: UInt64 = 0
   @usableFromInline package internal(set) var checker: J
   @usableFromInline var processes: ContiguousArray<Process<P>>
-  /// The pending timers, indexed by process and timer. Like `draws`, they are stored outside `processes`, because
-  /// reading an inline array inside an array element copies the whole element.
-  @usableFromInline var timers: ContiguousArray<EventHandle?>
-  /// The random choice counters of each process, which persist across crashes.
+  @usableFromInline var timers: TimerTable
+  /// The random choice counters of each process, which persist across crashes. They are stored outside `processes`,
+  /// because reading an inline array inside an array element copies the whole element.
   @usableFromInline var draws: ContiguousArray<DrawCounters>
   /// The clocks of each host.
   @usableFromInline var clocks: ContiguousArray<HostClock>
-  @usableFromInline var frozenTimers: ContiguousArray<FrozenTimer> = []
   @usableFromInline var resources: ContiguousArray<HostResources>
   /// The disk profile of each host, with all active faults applied.
   @usableFromInline var disks: ContiguousArray<DiskProfile>
@@ -43,28 +41,18 @@ import FaultlineTelemetry
   @usableFromInline var operations = OperationHistory<P>()
   @usableFromInline var telemetry: TelemetryRecorder
   @usableFromInline var recorder: TraceRecorder
-  /// The sorted indices of the processes that are down, cached so that each request need not scan all processes.
-  @usableFromInline var down: ContiguousArray<Int>
-  /// When each process last stopped. Never iterated.
-  var stoppedAt: [Int: Instant] = [:]
+  @usableFromInline var down: DownProcesses
   /// The number of processes currently slowed by a fault.
   @usableFromInline var slowProcesses = 0
-  @usableFromInline var nextSample: Instant
   @usableFromInline var rolling = Digest()
   /// The number of events since virtual time last advanced.
   @usableFromInline var eventsAtCurrentTime: UInt64 = 0
   /// The buffer that collects a step's effects. It is reused across steps.
   @usableFromInline var effects = Effects<P>()
   @usableFromInline var stepContext: StepContext
-  package internal(set) var companion: (any Companion)?
-  /// Whether there is a companion simulation, and whether it has reported a violation. Both flags are cached to
-  /// avoid copying `companion` on every event.
-  @usableFromInline var hasCompanion = false, companionIsViolated = false
+  @usableFromInline var companionSlot = CompanionSlot()
   /// Whether the simulation runs real programs on an `OperatingSystem`.
   @usableFromInline let hasSystem: Bool
-  /// The pending event at which the companion simulation will next be advanced; nil if none is scheduled.
-  var companionEvent: EventHandle?
-  @usableFromInline var admitted = AdmittedLinks()
   /// The number of steps that changed a process's `Status` (its tags or epoch).
   @usableFromInline var statusChanges: UInt64 = 0
   package internal(set) var output = ProcessOutput()
@@ -86,8 +74,8 @@ import FaultlineTelemetry
       plan.programs.enumerated().map { Process(endpoint: Endpoint(NodeID(UInt32($0.offset))), program: $0.element) }
     )
     for (index, files) in plan.initialFiles.enumerated() { processes[index].disk = ProcessDisk(holding: files) }
-    down = ContiguousArray(plan.programs.indices)
-    timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
+    down = DownProcesses(count: plan.programs.count)
+    timers = TimerTable(processes: processes.count)
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
     faults = FaultTracker(plan.faults, acceptsRequests: plan.system != nil)
     telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, isCompanion: plan.isCompanion, choices)
@@ -95,7 +83,6 @@ import FaultlineTelemetry
       monotonic: .zero, wall: .zero, telemetry: telemetry.isOn, choices: choices, process: Entities(0),
       draws: DrawCounters())
     recorder = TraceRecorder(plan)
-    nextSample = plan.telemetry.sampling == nil ? .never : .zero
     rolling.fold(plan.seed, UInt64(plan.programs.count))
     scheduleStarts()
   }
@@ -121,10 +108,8 @@ import FaultlineTelemetry
 
   /// Sets a process's state and keeps the `down` list consistent.
   mutating func setState(of index: Int, to state: ProcessState) {
-    let position = down.indices.partitioningIndex { down[$0] >= index }
-    if !isUp(index) { down.remove(at: position) }
-    if state == .down { down.insert(index, at: position) }
-    if state == .down, isUp(index) { stoppedAt[index] = now }
+    if !isUp(index), state != .down { down.remove(index) }
+    if isUp(index), state == .down { down.insert(index, at: now) }
     processes[index].state = state
   }
 }
@@ -152,13 +137,13 @@ extension Simulation {
     let stallLimit = stallLimit
     while remaining > 0 {
       guard case (let moment, let sequence, let event)? = scheduler.next(from: &queue, notAfter: time) else {
-        if nextSample <= time { sample(upTo: time) }
+        if telemetry.nextSample <= time { sample(upTo: time) }
         now = max(now, time)
         return .reached
       }
       remaining &-= 1
       if moment > now {
-        if nextSample < moment { sample(upTo: moment - Nanoseconds(1)) }
+        if telemetry.nextSample < moment { sample(upTo: moment - Nanoseconds(1)) }
         now = moment
         eventsAtCurrentTime = 0
       }
@@ -169,7 +154,7 @@ extension Simulation {
       if recorder.isOn { recordBegin(of: event) }
       perform(consume event, sequence: sequence)
       if recorder.isOn { recordEnd() }
-      if checker.isViolated || companionIsViolated, plan.stopsAtViolation { return .violation }
+      if checker.isViolated || companionSlot.isViolated, plan.stopsAtViolation { return .violation }
     }
     return .budget
   }

@@ -214,7 +214,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
 
 extension Simulation {
   fileprivate mutating func setClock(to time: Instant) {
-    if nextSample < time { sample(upTo: time - Nanoseconds(1)) }
+    if telemetry.nextSample < time { sample(upTo: time - Nanoseconds(1)) }
     now = time
   }
 }

@@ -7,9 +7,9 @@ extension Simulation {
   /// Samples every metric at each multiple of the sampling interval up to `time`.
   @usableFromInline mutating func sample(upTo time: Instant) {
     guard let interval = plan.telemetry.sampling, var metrics = telemetry.metrics.take() else { return }
-    while nextSample <= time {
-      sample(&metrics, at: nextSample)
-      nextSample = nextSample + interval
+    while telemetry.nextSample <= time {
+      sample(&metrics, at: telemetry.nextSample)
+      telemetry.nextSample = telemetry.nextSample + interval
     }
     telemetry.metrics = metrics
   }

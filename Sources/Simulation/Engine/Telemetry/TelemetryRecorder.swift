@@ -9,6 +9,8 @@ import FaultlineTelemetry
   /// The span recorder; nil if the plan disables spans.
   private var spans: SpanRecorder?
   var metrics: MetricRegistry?
+  /// The time at which the metrics are next sampled; `never` if the plan disables metrics.
+  @usableFromInline var nextSample: Instant
   /// The names and invocation times of pending operations, keyed by a hash of their numbers. Used only for metrics.
   private var operations = HashTable<(name: StaticText, since: Instant)>()
   /// The start times of each process's in-progress syncs.
@@ -17,6 +19,7 @@ import FaultlineTelemetry
   init(_ plan: TelemetryPlan, names: [String], isCompanion: Bool, _ choices: Choices) {
     measures = plan.sampling != nil
     isOn = plan.spans || measures
+    nextSample = measures ? .zero : .never
     if plan.spans {
       spans = SpanRecorder(
         plan.settings, names: names, isCompanion: isCompanion,
