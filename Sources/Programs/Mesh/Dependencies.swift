@@ -77,13 +77,13 @@ package struct Dependencies: Sendable {
   }
 
   let settings: DependencySettings
-  var health: ContiguousArray<Health>
+  private(set) var health: ContiguousArray<Health>
   /// The calls in flight, ordered by start time and therefore by deadline.
-  var calls: ContiguousArray<Call> = []
-  var nextCall: UInt64 = 0
-  var addressesExpire = Instant(nanoseconds: .min)
+  private(set) var calls: ContiguousArray<Call> = []
+  private(set) var nextCall: UInt64 = 0
+  private(set) var addressesExpire = Instant(nanoseconds: .min)
   /// The keys whose data is cached. Never iterated: the order would not be deterministic.
-  var cached: Set<UInt64> = []
+  private(set) var cached: Set<UInt64> = []
   /// The in-flight disk sync, and the sequence number of the first log write that it does not cover.
   var sync: (token: WriteToken, before: UInt64)?
   var fetches = 0
@@ -124,7 +124,65 @@ package struct Dependencies: Sendable {
 
   func health(of metric: Metric) -> Health? { health.first { $0.target.metric == metric } }
 
-  mutating func change(_ target: Target, _ change: (inout Health) -> Void) {
+  func isSkipped(_ target: Target) -> Bool { health.contains { $0.target == target && $0.isSkipped } }
+
+  // MARK: Calls
+
+  /// Records the start of a call, and returns its number.
+  mutating func beginCall(to target: Target, for job: Job?, due: Instant) -> UInt64 {
+    defer { nextCall += 1 }
+    calls.append(Call(number: nextCall, target: target, due: due, job: job))
+    return nextCall
+  }
+
+  /// Removes and returns the calls that have ended.
+  mutating func takeCalls(where isOver: (Call) -> Bool) -> [Call] {
+    defer { calls.removeAll(where: isOver) }
+    return calls.filter(isOver)
+  }
+
+  mutating func recordOutcome(of call: Call, succeeded: Bool, at now: Instant) {
+    change(call.target) {
+      $0.ended += 1
+      $0.failed += succeeded ? 0 : 1
+      $0.consecutiveFailures = succeeded ? 0 : $0.consecutiveFailures + 1
+    }
+    if succeeded, call.target.metric == .nameService { addressesExpire = now + settings.timeToLive }
+  }
+
+  mutating func resetCounts(of target: Target) {
+    change(target) {
+      $0.ended = 0
+      $0.failed = 0
+    }
+  }
+
+  // MARK: The cache
+
+  /// Caches the data of a key. Returns false if the cache is full.
+  mutating func cache(_ key: UInt64) -> Bool {
+    guard cacheBytes + settings.entry <= settings.cache else { return false }
+    cached.insert(key)
+    return true
+  }
+
+  mutating func clearCache() { cached = [] }
+
+  // MARK: Remediations
+
+  /// Whether `reweight` could move the load of the upstream node `subject` to another one.
+  func hasUpstream(besides subject: NodeID) -> Bool {
+    health.contains { $0.target.metric == .upstream && $0.target.subject != subject && !$0.isAvoided }
+  }
+
+  /// Applies or revokes the `degrade` or `reweight` remediation for every dependency hosted on `subject`.
+  mutating func set(_ remedy: Remedy, on subject: NodeID, to isInForce: Bool) {
+    for each in health where each.target.subject == subject {
+      change(each.target) { if remedy == .degrade { $0.isSkipped = isInForce } else { $0.isAvoided = isInForce } }
+    }
+  }
+
+  private mutating func change(_ target: Target, _ change: (inout Health) -> Void) {
     if let index = health.firstIndex(where: { $0.target == target }) { change(&health[index]) }
   }
 }

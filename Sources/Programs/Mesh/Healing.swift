@@ -1,5 +1,6 @@
 import FaultlineControlLoop
 import FaultlineHealing
+import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
@@ -20,17 +21,14 @@ package struct Healing: Sendable {
   var pendingDecisions: ContiguousArray<PendingDecision> = []
   /// The number of proposals that this node submitted to the coordinator group, including retries.
   var proposalCount: UInt64 = 0
-  /// The pending self-initiated restart, if any.
-  var restart: Restart?
-  /// The last self-initiated restart, recorded by an earlier incarnation of this node.
-  var lastRestart: MeshRecord.Restart?
+  var restart = SelfRestart()
   /// The end of the slow-start period. A restarted node is throttled until then, because the load that killed its
   /// previous incarnation may still be present.
   var slowStartUntil: Instant?
   /// Neighbors that routes should avoid.
   var avoided: ContiguousArray<NodeID> = []
   /// The members that this node considers dead, sorted by ID.
-  var dead: ContiguousArray<Death> = []
+  private(set) var dead: ContiguousArray<Death> = []
   /// The owners that did not respond to this node in its last cycle.
   var failedCalls: [FailedCalls] = []
   /// What all callers report. Empty unless this node leads the coordinator group.
@@ -72,18 +70,6 @@ package struct Healing: Sendable {
     let due: Instant
   }
 
-  struct Restart: Hashable, Sendable {
-    let ticket: Ticket
-    let attempt: Int
-    let cause: Cause
-    /// The deadline at which the node restarts even if it has not finished draining.
-    let due: Instant
-    /// The time at which the node was quarantined, after which other nodes own its keys and route around it.
-    var quarantinedAt: Instant?
-    /// The write that records the restart for the next incarnation.
-    var write: WriteToken?
-  }
-
   init(id: NodeID, settings: HealingSettings) {
     self.settings = settings
     loop = StandardLoop(id: id, settings: settings.sharedLoop)
@@ -109,6 +95,15 @@ package struct Healing: Sendable {
   mutating func start(incarnation: UInt32, at now: Instant) {
     experienceReplica = ExperienceReplica(id: loop.id, incarnation: incarnation)
     loop.start(at: now, &loopEffects)
+  }
+
+  /// Restores the record that an earlier incarnation wrote before it restarted itself.
+  mutating func recall(_ restart: MeshRecord.Restart, _ context: inout StepContext) {
+    self.restart.last = restart
+    guard settings.loop.limit != nil else { return }
+    for moment in restart.earlier + [restart.at] {
+      loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
+    }
   }
 
   func isInForce(_ remedy: Remedy) -> Bool { loop.incidents.contains { $0.inForce.contains(remedy) } }
@@ -147,6 +142,55 @@ package struct Healing: Sendable {
     }
   }
 
+  // MARK: Pending decisions
+
+  /// Fails the actions whose decisions have not been made in time.
+  mutating func expireDecisions(at now: Instant) {
+    for each in pendingDecisions where each.due <= now { complete(each.ticket, each.attempt, .failed, at: now) }
+    pendingDecisions.removeAll { $0.due <= now }
+  }
+
+  mutating func completeDecisions(appliedIn registry: Registry, at now: Instant) {
+    for each in pendingDecisions where registry.isApplied(each.decision) {
+      complete(each.ticket, each.attempt, .done, at: now)
+    }
+    pendingDecisions.removeAll { registry.isApplied($0.decision) }
+  }
+
+  // MARK: Dead members
+
+  /// Reports dead and recovered members to the control loop. A death is reported only after liveness checks go
+  /// unanswered for `refutationTimeout`, because a node that reconnects after a partition gossips false deaths.
+  mutating func observeMembers(
+    _ deviations: ContiguousArray<Membership.Update>, refutationTimeout: Nanoseconds, at now: Instant
+  ) {
+    let before = dead
+    let nodes = deviations.lazy.filter { $0.status == .dead }.map(\.node)
+    guard !before.isEmpty || !nodes.isEmpty else { return }
+    var dead: ContiguousArray<Death> = []
+    for node in nodes {
+      var death = before.first { $0.node == node } ?? Death(node: node, since: now)
+      if !death.isReported, now - death.since >= refutationTimeout {
+        death.isReported = true
+        loop.observe(Sample(Series(.liveness, node), 0, at: now))
+      }
+      dead.append(death)
+    }
+    for death in before where death.isReported && !dead.contains(where: { $0.node == death.node }) {
+      loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
+    }
+    self.dead = dead
+  }
+
+  /// Stops tracking dead members. Called when this node is not responsible for remediating them.
+  mutating func forgetMembers(at now: Instant) {
+    guard !dead.isEmpty else { return }
+    for death in dead where death.isReported {
+      loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
+    }
+    dead.removeAll()
+  }
+
   /// Whether this node is sending liveness checks to confirm that some members are really dead.
   var isConfirmingDeaths: Bool { dead.contains { !$0.isReported } }
 
@@ -156,6 +200,8 @@ package struct Healing: Sendable {
     callerView.recordAnsweredCheck(by: node)
     if let index = dead.firstIndex(where: { $0.node == node && !$0.isReported }) { dead[index].since = now }
   }
+
+  // MARK: Steps
 
   mutating func beginStep(_ context: borrowing StepContext) {
     if context.telemetry { coordinators?.value.trace.beginStep(context) }

@@ -38,10 +38,7 @@ extension Mesh {
       if health.ended > 0 {
         healing.loop.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
       }
-      dependencies!.value.change(health.target) {
-        $0.ended = 0
-        $0.failed = 0
-      }
+      dependencies!.value.resetCounts(of: health.target)
       call(health.target, for: nil, at: now, &effects)
     }
   }
@@ -51,11 +48,8 @@ extension Mesh {
   private mutating func call(
     _ target: Dependencies.Target, for job: Dependencies.Job?, at now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    let number = dependencies!.value.nextCall
     let timeout = dependencies!.value.settings.timeout
-    dependencies!.value.nextCall += 1
-    dependencies!.value.calls.append(
-      Dependencies.Call(number: number, target: target, due: now + timeout, job: job))
+    let number = dependencies!.value.beginCall(to: target, for: job, due: now + timeout)
     if dependencies!.value.calls.count == 1 { effects.append(.setTimer(Self.dependencyTimer, after: timeout)) }
     if target.metric == .disk {
       syncLog(&effects)
@@ -93,20 +87,11 @@ extension Mesh {
   private mutating func endCalls(
     succeeded: Bool, at now: Instant, _ effects: inout Effects<Mesh>, where isOver: (Dependencies.Call) -> Bool
   ) {
-    guard let ended = dependencies?.value.calls.filter(isOver) else { return }
-    dependencies!.value.calls.removeAll(where: isOver)
+    guard let ended = dependencies?.value.takeCalls(where: isOver) else { return }
     for call in ended {
-      dependencies!.value.change(call.target) {
-        $0.ended += 1
-        $0.failed += succeeded ? 0 : 1
-        $0.consecutiveFailures = succeeded ? 0 : $0.consecutiveFailures + 1
-      }
-      if succeeded, call.target.metric == .nameService {
-        dependencies!.value.addressesExpire = now + dependencies!.value.settings.timeToLive
-      }
+      dependencies!.value.recordOutcome(of: call, succeeded: succeeded, at: now)
       guard let job = call.job else { continue }
-      guard succeeded || dependencies!.value.health.contains(where: { $0.target == call.target && $0.isSkipped })
-      else {
+      guard succeeded || dependencies!.value.isSkipped(call.target) else {
         serving.noteFailure(wasServed: call.target.metric == .disk)
         respond(job.source, of: job.request, .dependencyFailed, &effects)
         continue
@@ -125,24 +110,22 @@ extension Mesh {
   // MARK: The cache and the disk
 
   private mutating func cache(_ key: UInt64, _ effects: inout Effects<Mesh>) {
-    let settings = dependencies!.value.settings
-    guard dependencies!.value.cacheBytes + settings.entry <= settings.cache else { return }
-    dependencies!.value.cached.insert(key)
+    guard dependencies!.value.cache(key) else { return }
     effects.append(.retain(bytes: dependencies!.value.cacheBytes))
   }
 
   mutating func clearCache(_ effects: inout Effects<Mesh>) {
-    dependencies?.value.cached = []
+    dependencies?.value.clearCache()
     effects.append(.retain(bytes: 0))
   }
 
   /// Starts a group commit for all requests logged so far, unless a sync is already in flight. The records are
   /// never read, so only the last one is kept.
   private mutating func syncLog(_ effects: inout Effects<Mesh>) {
-    guard dependencies!.value.sync == nil, !heals || healing.restart?.write == nil else { return }
+    guard dependencies!.value.sync == nil, !heals || healing.restart.pending?.write == nil else { return }
     writes += 1
     dependencies!.value.sync = (WriteToken(writes), dependencies!.value.nextCall)
-    effects.append(.truncate(MeshRecord.restartFile, keeping: heals && healing.lastRestart != nil ? 1 : 0))
+    effects.append(.truncate(MeshRecord.restartFile, keeping: heals && healing.restart.last != nil ? 1 : 0))
     effects.append(.append(.requests(upTo: dependencies!.value.nextCall), to: MeshRecord.restartFile))
     effects.append(.sync(WriteToken(writes), directory: false))
   }

@@ -26,7 +26,7 @@ extension Mesh {
     let file = recovered[MeshRecord.restartFile]
     healing.measuredAt = now
     healing.neededAt = now
-    if file.count > 0, case .intact(.restart(let restart)) = file[0] { recall(restart, &context) }
+    if file.count > 0, case .intact(.restart(let restart)) = file[0] { healing.recall(restart, &context) }
     healing.restarts = recovered.restarts
     if coordinators.contains(id) || recovered.hasRaftState { startReplica(recovered, &context) }
     if recovered.restarts > 0 {
@@ -37,14 +37,6 @@ extension Mesh {
     let phase = context.choose(
       .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing.loop.interval + Nanoseconds(1)))
     scheduleCycle(after: phase, from: now, &effects)
-  }
-
-  private mutating func recall(_ restart: MeshRecord.Restart, _ context: inout StepContext) {
-    healing.lastRestart = restart
-    guard healing.settings.loop.limit != nil else { return }
-    for moment in restart.earlier + [restart.at] {
-      healing.loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
-    }
   }
 
   /// Starts a graceful shutdown: asks the coordinator group to quarantine this node, so that it owns no keys and
@@ -75,7 +67,7 @@ extension Mesh {
   ) {
     guard heals else { return }
     healing.coordinators?.value.writeCompleted(token, at: context.monotonic, &effects)
-    if healing.restart?.write == token { effects.append(.exit("restarts to heal")) }
+    if healing.restart.pending?.write == token { effects.append(.exit("restarts to heal")) }
   }
 
   /// Processes the coordinator group actions and control loop effects queued during this step.
@@ -94,7 +86,7 @@ extension Mesh {
     }
     if exchange(&healing.registryHasChanged, with: false) {
       healing.callerView.recordMove(at: now) { [registry] in registry[$0] == .serving }
-      completeAppliedDecisions(at: now)
+      healing.completeDecisions(appliedIn: registry, at: now)
       turn(at: now)
     }
     while let effect = healing.loopEffects.popFirst() { execute(effect, &context, &effects) }
@@ -139,7 +131,11 @@ extension Mesh {
       healing.slowStartUntil = nil
       serving.release()
     }
-    if decides(at: now) { observeMembers(at: now) } else { forgetMembers(at: now) }
+    if decides(at: now) {
+      healing.observeMembers(members.deviations, refutationTimeout: refutationTimeout, at: now)
+    } else {
+      healing.forgetMembers(at: now)
+    }
     healing.turn(at: now, loopContext(at: now))
   }
 
@@ -206,36 +202,6 @@ extension Mesh {
       guard let latency else { continue }
       healing.loop.observe(Sample(Series(.latency, neighbor), latency.count, at: now))
     }
-  }
-
-  /// Reports dead and recovered members to the control loop. A death is reported only after liveness checks go
-  /// unanswered for `refutationTimeout`, because a node that reconnects after a partition gossips false deaths.
-  private mutating func observeMembers(at now: Instant) {
-    let before = healing.dead
-    let nodes = members.deviations.lazy.filter { $0.status == .dead }.map(\.node)
-    guard !before.isEmpty || !nodes.isEmpty else { return }
-    var dead: ContiguousArray<Healing.Death> = []
-    for node in nodes {
-      var death = before.first { $0.node == node } ?? Healing.Death(node: node, since: now)
-      if !death.isReported, now - death.since >= refutationTimeout {
-        death.isReported = true
-        healing.loop.observe(Sample(Series(.liveness, node), 0, at: now))
-      }
-      dead.append(death)
-    }
-    for death in before where death.isReported && !dead.contains(where: { $0.node == death.node }) {
-      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
-    }
-    healing.dead = dead
-  }
-
-  /// Stops tracking dead members. Called when this node is not responsible for remediating them.
-  private mutating func forgetMembers(at now: Instant) {
-    guard !healing.dead.isEmpty else { return }
-    for death in healing.dead where death.isReported {
-      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
-    }
-    healing.dead.removeAll()
   }
 
   var refutationTimeout: Nanoseconds { settings.value.membership.period * 4 }
@@ -319,14 +285,11 @@ extension Mesh {
   }
 
   private mutating func submitProposal(at now: Instant, _ effects: inout Effects<Mesh>) {
-    for each in healing.pendingDecisions where each.due <= now {
-      healing.complete(each.ticket, each.attempt, .failed, at: now)
-    }
-    healing.pendingDecisions.removeAll { $0.due <= now }
+    healing.expireDecisions(at: now)
     for each in healing.pendingDecisions where each.from <= now {
       submitProposal(each.decision, for: each.ticket, &effects)
     }
-    let departs = healing.restart != nil || healing.isLeaving
+    let departs = healing.restart.pending != nil || healing.isLeaving
     if departs { submitProposal(Registry.Decision(id, .quarantined), for: nil, &effects) }
     guard !healing.pendingDecisions.isEmpty || departs else { return }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
@@ -335,9 +298,9 @@ extension Mesh {
   private mutating func submitProposal(
     _ decision: Registry.Decision, for ticket: Ticket?, _ effects: inout Effects<Mesh>
   ) {
-    guard !isApplied(decision) else { return }
+    guard !registry.isApplied(decision) else { return }
     healing.proposalCount += 1
-    let span = span(ofAction: ticket ?? healing.restart?.ticket) ?? traceRelay(&effects)
+    let span = span(ofAction: ticket ?? healing.restart.pending?.ticket) ?? traceRelay(&effects)
     if isCoordinator {
       if let leader = healing.coordinators!.value.propose(decision, under: span, &effects) {
         send(.proposal(decision), to: leader, under: span, &effects)
@@ -359,19 +322,5 @@ extension Mesh {
     // A proposal that another member of the coordinator group has forwarded is not forwarded again. Otherwise two members that
     // consider each other the leader would send it back and forth.
     if !coordinators.contains(source) { send(.proposal(decision), to: leader, under: span, &effects) }
-  }
-
-  func isApplied(_ decision: Registry.Decision) -> Bool {
-    switch decision.serviceState {
-    case .serving, .quarantined, .spare: registry[decision.node] == decision.serviceState
-    case .drained: registry[decision.node] != .serving
-    }
-  }
-
-  private mutating func completeAppliedDecisions(at now: Instant) {
-    for each in healing.pendingDecisions where isApplied(each.decision) {
-      healing.complete(each.ticket, each.attempt, .done, at: now)
-    }
-    healing.pendingDecisions = healing.pendingDecisions.filter { !isApplied($0.decision) }
   }
 }

@@ -4,14 +4,6 @@ import FaultlinePrimitives
 
 /// Executes the effects of the control loop.
 extension Mesh {
-  /// The delay between a node's quarantine and its restart, which lets the quarantine propagate.
-  private static let quarantineDelay = Nanoseconds.seconds(1)
-  /// The timeout after which a node restarts even if it is not quarantined or still has requests in progress.
-  private static let drainTimeout = Nanoseconds.seconds(6)
-  /// After a node restarts itself, it refuses to restart for the same cause for this long. This forces the control
-  /// loop to try a different remediation.
-  private static let restartSuppressionWindow = Nanoseconds.seconds(300)
-
   mutating func execute(_ effect: LoopEffect, _ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     switch effect {
     case .perform(let ticket, let remedy, let subject, let attempt):
@@ -20,15 +12,14 @@ extension Mesh {
     case .revoke(.reroute, let neighbor):
       healing.avoided.removeAll { $0 == neighbor }
       updateLinkCosts(&effects)
-    case .revoke(let remedy, let subject): set(remedy, on: subject, to: false)
+    case .revoke(let remedy, let subject): dependencies?.value.set(remedy, on: subject, to: false)
     case .ask(let question):
       healing.take(healing.loop.question(question, in: situation), at: context.monotonic)
       setAdvisorTimer(at: context.monotonic, &effects)
     case .consult(let observation): consult(observation, at: context.monotonic, &effects)
     case .abandon(let ticket):
       healing.pendingDecisions.removeAll { $0.ticket == ticket }
-      // The restart can no longer be canceled once its record is being written.
-      if let restart = healing.restart, restart.ticket == ticket, restart.write == nil { healing.restart = nil }
+      healing.restart.abandon(ticket)
     case .setTimer(let length): effects.append(.setTimer(Self.loopTimer, after: length))
     case .report(let report):
       healing.note(report, at: context.wall)
@@ -70,34 +61,22 @@ extension Mesh {
       clearCache(&effects)
       isDone(&self)
     case .degrade, .reweight:
-      let others = dependencies?.value.health.contains {
-        $0.target.metric == .upstream && $0.target.subject != subject && !$0.isAvoided
-      }
-      guard remedy == .degrade || others == true else {
+      guard remedy == .degrade || dependencies?.value.hasUpstream(besides: subject) == true else {
         return healing.complete(ticket, attempt, .refused, at: now)
       }
-      set(remedy, on: subject, to: true)
+      dependencies?.value.set(remedy, on: subject, to: true)
       isDone(&self)
     case .restart where subject != id:
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)
     case .restart:
-      guard let cause = healing.loop.cause(of: ticket), !hasJustRestarted(for: cause, context.wall) else {
+      guard let cause = healing.loop.cause(of: ticket), !healing.restart.isSuppressed(for: cause, at: context.wall)
+      else {
         return healing.complete(ticket, attempt, .refused, at: now)
       }
-      healing.restart = Healing.Restart(
-        ticket: ticket, attempt: attempt, cause: cause, due: now + Self.drainTimeout)
+      healing.restart.begin(ticket, attempt, for: cause, at: now)
       decide(Registry.Decision(id, .quarantined), nil, attempt, now, &effects)
     default: preconditionFailure("a mesh has no remediation \(remedy)")
-    }
-  }
-
-  /// Applies or revokes the `degrade` or `reweight` remediation for every dependency hosted on `subject`.
-  private mutating func set(_ remedy: Remedy, on subject: NodeID, to isInForce: Bool) {
-    for health in dependencies?.value.health ?? [] where health.target.subject == subject {
-      dependencies!.value.change(health.target) {
-        if remedy == .degrade { $0.isSkipped = isInForce } else { $0.isAvoided = isInForce }
-      }
     }
   }
 
@@ -109,20 +88,8 @@ extension Mesh {
   private mutating func decide(
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    guard isApplied(decision) else { return requestDecision(decision, ticket, attempt, now, &effects) }
+    guard registry.isApplied(decision) else { return requestDecision(decision, ticket, attempt, now, &effects) }
     if let ticket { healing.complete(ticket, attempt, .done, at: now) }
-  }
-
-  /// Whether the node recently restarted for the same cause, which means that restarting did not help. Memory
-  /// pressure is exempt, because a restart frees memory every time. Restarts requested by a `LoopController` have
-  /// no cause and are also exempt.
-  private func hasJustRestarted(for cause: Cause, _ wall: Instant) -> Bool {
-    guard let last = healing.lastRestart, cause != .memoryPressure, cause != .policyDecision,
-      last.cause == cause.rawValue
-    else {
-      return false
-    }
-    return wall - last.at < Self.restartSuppressionWindow && wall >= last.at
   }
 
   // MARK: The node's own restart
@@ -130,18 +97,16 @@ extension Mesh {
   /// Advances a pending restart. Waits until the node is quarantined and has finished its requests, or until the
   /// restart deadline passes. Then writes the reason for the restart to disk, after which the node exits.
   mutating func prepareRestart(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
-    guard let restart = healing.restart, restart.write == nil else { return }
-    let now = context.monotonic
-    if registry[id] == .quarantined, restart.quarantinedAt == nil { healing.restart?.quarantinedAt = now }
-    let hasLeftService = restart.quarantinedAt.map { now - $0 >= Self.quarantineDelay } ?? false
-    guard hasLeftService && serving.jobs.isEmpty && pendingRequests.isEmpty || now >= restart.due else { return }
+    guard let restart = healing.restart.pending, restart.write == nil else { return }
+    let isQuarantined = registry[id] == .quarantined
+    let isIdle = serving.jobs.isEmpty && pendingRequests.isEmpty
+    guard healing.restart.advance(isQuarantined: isQuarantined, isIdle: isIdle, at: context.monotonic) else {
+      return
+    }
     writes += 1
     let token = WriteToken(writes)
-    healing.restart?.write = token
-    var record = MeshRecord.Restart(at: context.wall, cause: restart.cause.rawValue)
-    if let limit = healing.settings.loop.limit, let last = healing.lastRestart {
-      record.earlier = (last.earlier + [last.at]).suffix(limit.remedies - 1)
-    }
+    let limit = healing.settings.loop.limit
+    let record = healing.restart.beginWrite(token, limit: limit, at: context.wall)
     effects.append(.replace(MeshRecord.restartFile, with: .restart(record)))
     effects.append(.sync(token, directory: true))
   }

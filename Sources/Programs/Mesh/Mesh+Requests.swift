@@ -27,14 +27,13 @@ extension Mesh {
   private mutating func wait(
     for request: RequestID, from owner: NodeID, at now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    pendingRequests.append(OpenRequest(request: request, owner: owner, due: now + settings.value.timeout))
+    pendingRequests.append(request, owner: owner, due: now + settings.value.timeout)
     if pendingRequests.count == 1 { effects.append(.setTimer(Self.requestTimer, after: settings.value.timeout)) }
   }
 
   /// Reports the outcome of a request. Only the first outcome is reported.
   mutating func completeRequest(_ request: RequestID, _ outcome: MeshOutcome, _ effects: inout Effects<Mesh>) {
-    guard let index = pendingRequests.firstIndex(where: { $0.request == request }) else { return }
-    pendingRequests.remove(at: index)
+    guard pendingRequests.remove(request) else { return }
     end(request, outcome, &effects)
   }
 
@@ -45,12 +44,11 @@ extension Mesh {
   }
 
   mutating func expireRequests(at now: Instant, _ effects: inout Effects<Mesh>) {
-    while let first = pendingRequests.first, first.due <= now {
-      if heals { calls.countFailure(of: first.owner) }
-      end(first.request, .timedOut, &effects)
-      pendingRequests.removeFirst()
+    while let expired = pendingRequests.popExpired(at: now) {
+      if heals { calls.countFailure(of: expired.owner) }
+      end(expired.request, .timedOut, &effects)
     }
-    if let first = pendingRequests.first { effects.append(.setTimer(Self.requestTimer, after: first.due - now)) }
+    if let due = pendingRequests.nextDeadline { effects.append(.setTimer(Self.requestTimer, after: due - now)) }
   }
 
   // MARK: Serving
@@ -64,7 +62,7 @@ extension Mesh {
     if owner == id {
       // A request of this node may be forwarded back to it, if it owns the key by now. It may have timed out in the
       // meantime.
-      guard packet.source != id || pendingRequests.contains(where: { $0.request == request }) else { return }
+      guard packet.source != id || pendingRequests.contains(request) else { return }
       if trace.isOn { effects.report(.start(SpanKey(.serve, request.rawValue), parent: .incoming)) }
       return begin(request, operation, for: packet.source, at: now, &effects)
     }

@@ -5,12 +5,9 @@ import FaultlinePrimitives
 
 /// Collects the measurements that a node passes to its policy.
 extension Mesh {
-  /// The number of requests over which the CPU time per request is averaged.
-  private static let workSamples = 200.0
-
   var situation: Situation {
     var situation = healing.situation
-    situation[.peerLoad] = Self.whole(peerLoad * 1e6)
+    situation[.peerLoad] = Situation.whole(peerLoad * 1e6)
     situation[.servingNodes] = Int64(servingNodes)
     situation[.keyShare] = registry[id] == .serving ? 1_000_000 / Int64(servingNodes) : 0
     let absent = registry.deviations.count { $0.serviceState != .spare }
@@ -50,8 +47,9 @@ extension Mesh {
     var next = before
     next[.cpu] = Int64(reading.busy)
     next[.foreignLoad] = Int64(reading.busy) - Int64(reading.own)
-    measureRequests(&next, reading, over: elapsed)
-    measureMemory(&next, reading, after: before, over: elapsed)
+    next.measureRequests(serving, reading, timeout: settings.value.timeout, over: elapsed)
+    let cacheBytes = dependencies?.value.cacheBytes ?? 0
+    next.measureMemory(reading, perRequest: settings.value.memory, cache: cacheBytes, after: before, over: elapsed)
     if next[.foreignLoad] > next[.cpu] / 2, next[.cpu] > healing.settings.loop.limits.cpu ?? .max {
       healing.stalledAt = now
     }
@@ -62,45 +60,6 @@ extension Mesh {
     next[.servingNodes] = Int64(servingNodes)
     healing.situation = next
     healing.measuredAt = now
-  }
-
-  private static func whole(_ value: Double) -> Int64 { Int64(min(value, 1e15)) }
-
-  private func measureRequests(_ situation: inout Situation, _ reading: ResourceReading, over elapsed: Double) {
-    let ended = Int64(serving.served + serving.rejected)
-    situation[.arrivals] = Self.whole(
-      Double(ended + Int64(serving.jobs.count) - situation[.backlog]) * 1e3 / elapsed)
-    if serving.served > 0 {
-      // One cycle has too few requests to tell an overload from chance.
-      let earlier = situation[.work] > 0 ? Self.workSamples : 0
-      let total = Double(situation[.work]) * earlier + Double(reading.own) * elapsed
-      situation[.work] = Self.whole(total / (earlier + Double(serving.served)))
-    }
-    // If requests were queued but none completed, they waited for the whole cycle.
-    let waited = situation[.backlog] > 0 ? Self.whole(elapsed * 1e6) : 0
-    situation[.latency] = serving.served > 0 ? serving.time.count / Int64(serving.served) / 1_000 : waited
-    situation[.unserved] = min(Int64(serving.late + serving.rejected), ended) * 1_000_000 / max(ended, 1)
-    situation[.backlog] = Int64(serving.jobs.count)
-    situation[.admitted] = Int64(serving.limit)
-    situation[.timeout] = max(settings.value.timeout.count / 1_000, 1)
-  }
-
-  private func measureMemory(
-    _ situation: inout Situation, _ reading: ResourceReading, after before: Situation, over elapsed: Double
-  ) {
-    func share(_ bytes: UInt64) -> Int64 {
-      reading.limit.map { Int64(min(Double(bytes) / Double($0), 1) * 1e6) } ?? 0
-    }
-    func unexplained(_ situation: Situation) -> Int64 {
-      situation[.memory] - situation[.backlog] * situation[.requestMemory] - situation[.cacheMemory]
-    }
-    situation[.memory] = share(reading.memory)
-    situation[.requestMemory] = share(settings.value.memory)
-    situation[.cacheMemory] = share(dependencies?.value.cacheBytes ?? 0)
-    guard before.isMeasured else { return }
-    let growth = unexplained(situation) - unexplained(before)
-    // Unchanged total memory indicates no leak, even if the backlog changed.
-    situation[.memoryGrowth] = situation[.memory] == before[.memory] ? 0 : Self.whole(Double(growth) / elapsed)
   }
 
   /// Whether this node is overloaded, has a slow disk or recently stalled, and so may soon hand over its keys.
@@ -151,5 +110,50 @@ extension Mesh {
     let growth = Double(max(Int64(servingNodes), healing.situation[.servingNodes])) / Double(staying) - 1
     let percent = healthy.reduce(0) { $0 + Double($1.busy) + Double($1.own) * growth } / Double(healthy.count)
     return min(percent / 100, 1)
+  }
+}
+
+extension Situation {
+  /// The number of requests over which the CPU time per request is averaged.
+  private static let workSamples = 200.0
+
+  fileprivate static func whole(_ value: Double) -> Int64 { Int64(min(value, 1e15)) }
+
+  fileprivate mutating func measureRequests(
+    _ serving: RequestQueue, _ reading: ResourceReading, timeout: Nanoseconds, over elapsed: Double
+  ) {
+    let ended = Int64(serving.served + serving.rejected)
+    self[.arrivals] = Self.whole(Double(ended + Int64(serving.jobs.count) - self[.backlog]) * 1e3 / elapsed)
+    if serving.served > 0 {
+      // One cycle has too few requests to tell an overload from chance.
+      let earlier = self[.work] > 0 ? Self.workSamples : 0
+      let total = Double(self[.work]) * earlier + Double(reading.own) * elapsed
+      self[.work] = Self.whole(total / (earlier + Double(serving.served)))
+    }
+    // If requests were queued but none completed, they waited for the whole cycle.
+    let waited = self[.backlog] > 0 ? Self.whole(elapsed * 1e6) : 0
+    self[.latency] = serving.served > 0 ? serving.time.count / Int64(serving.served) / 1_000 : waited
+    self[.unserved] = min(Int64(serving.late + serving.rejected), ended) * 1_000_000 / max(ended, 1)
+    self[.backlog] = Int64(serving.jobs.count)
+    self[.admitted] = Int64(serving.limit)
+    self[.timeout] = max(timeout.count / 1_000, 1)
+  }
+
+  fileprivate mutating func measureMemory(
+    _ reading: ResourceReading, perRequest: UInt64, cache: UInt64, after before: Situation, over elapsed: Double
+  ) {
+    func share(_ bytes: UInt64) -> Int64 {
+      reading.limit.map { Int64(min(Double(bytes) / Double($0), 1) * 1e6) } ?? 0
+    }
+    func unexplained(_ situation: Situation) -> Int64 {
+      situation[.memory] - situation[.backlog] * situation[.requestMemory] - situation[.cacheMemory]
+    }
+    self[.memory] = share(reading.memory)
+    self[.requestMemory] = share(perRequest)
+    self[.cacheMemory] = share(cache)
+    guard before.isMeasured else { return }
+    let growth = unexplained(self) - unexplained(before)
+    // Unchanged total memory indicates no leak, even if the backlog changed.
+    self[.memoryGrowth] = self[.memory] == before[.memory] ? 0 : Self.whole(Double(growth) / elapsed)
   }
 }

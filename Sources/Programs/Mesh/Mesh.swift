@@ -31,8 +31,6 @@ public struct Mesh: Program {
   static let advisorTimer = TimerID(12)
   static let dependencyTimer = TimerID(13)
   static let retryTimer = TimerID(15)
-  /// How many times the φ accrual failure detector is polled in each heartbeat interval.
-  private static let phiPollsPerRound: UInt8 = 4
 
   public let id: NodeID
   package let settings: Boxed<MeshSettings>
@@ -40,16 +38,12 @@ public struct Mesh: Program {
   package internal(set) var routes: LinkState
   let neighbors: Neighbors
   var linkMonitor: LinkMonitor
-  /// The φ accrual failure detector of each link, and whether it suspects the neighbor. Empty unless the `phi`
-  /// setting enables these detectors.
-  private var arrivals: ContiguousArray<(detector: PhiAccrual, isSilent: Bool)> = []
-  private var phiPolls: UInt8 = 0
+  private var phiDetectors = PhiDetectors()
   /// The load that this node reports in its heartbeats; zero if healing is disabled.
   var load = NodeLoad()
   /// The retry state; nil if retries are disabled.
   package internal(set) var retries: Boxed<Retries>?
-  /// The requests that await a response, ordered by arrival time and therefore by deadline.
-  var pendingRequests: [OpenRequest] = []
+  var pendingRequests = PendingRequests()
   /// Unused if healing is disabled.
   var calls = CallCounter()
   var serving: RequestQueue
@@ -67,12 +61,6 @@ public struct Mesh: Program {
   var trace = MeshTrace()
   /// The node's role and term in the coordinator group. Stored, because the simulator reads it after every step.
   public internal(set) var status = Status(tags: 0, epoch: 0)
-
-  struct OpenRequest: Hashable, Sendable {
-    let request: RequestID
-    let owner: NodeID
-    let due: Instant
-  }
 
   public init(id: NodeID, settings: Boxed<MeshSettings>) {
     self.id = id
@@ -169,7 +157,7 @@ public struct Mesh: Program {
     if retries != nil { planRetries(&context, &effects) }
     guard ranHealing else { return }
     endStep(&context, &effects)
-    mustRunHealing = healing.restart != nil || !healing.reports.isEmpty || healing.hasRepairEvents
+    mustRunHealing = healing.restart.pending != nil || !healing.reports.isEmpty || healing.hasRepairEvents
     if trace.isOn { traceLoop(after: input, at: context.monotonic, &effects) }
   }
 
@@ -235,7 +223,7 @@ public struct Mesh: Program {
       let detector = PhiAccrual(
         interval: hello, minDeviation: settings.value.phiDeviation ?? max(hello / 10, Nanoseconds(1)),
         acceptablePause: settings.value.phiPause, at: now + hello)
-      arrivals = ContiguousArray(repeating: (detector, false), count: neighbors.count)
+      phiDetectors.start(detector, links: neighbors.count)
     }
     // The first round starts at a random time, so that different nodes do not send their hellos at the same time.
     let phase = context.choose(.meshPhase, slot: 1, from: .uniform(Nanoseconds(1), hello + Nanoseconds(1)))
@@ -246,11 +234,10 @@ public struct Mesh: Program {
 
   private mutating func helloTimerFired(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard var pause = settings.value.hello else { return }
-    if phiPolls == 0 { endRound(context.monotonic, &effects) }
+    if phiDetectors.polls == 0 { endRound(context.monotonic, &effects) }
     if let phi = settings.value.phi {
       suspectSilent(above: Double(phi) / 1_000, &context, &effects)
-      phiPolls = (phiPolls + 1) % Self.phiPollsPerRound
-      pause = max(pause / Int64(Self.phiPollsPerRound), Nanoseconds(1))
+      pause = phiDetectors.endPoll(round: pause)
     }
     effects.append(.setTimer(Self.helloTimer, after: pause))
   }
@@ -269,15 +256,12 @@ public struct Mesh: Program {
     }
   }
 
-  /// Marks each neighbor as suspect if its φ accrual suspicion level exceeds the threshold. A neighbor is not
-  /// suspected again until it has been heard from.
+  /// Marks each neighbor as suspect if its φ accrual suspicion level exceeds the threshold.
   private mutating func suspectSilent(
     above phi: Double, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     let now = context.monotonic
-    for (link, neighbor) in neighbors.enumerated()
-    where !arrivals[link].isSilent && arrivals[link].detector.phi(at: now) > phi {
-      arrivals[link].isSilent = true
+    for (link, neighbor) in neighbors.enumerated() where phiDetectors.poll(link, threshold: phi, at: now) {
       probe(&context, &effects) { members, _, actions in members.suspect(neighbor, at: now, &actions) }
     }
   }
@@ -291,10 +275,7 @@ public struct Mesh: Program {
       linkMonitor.hear(link)
       if case .hello(let hello) = message {
         linkMonitor.hear(hello, over: link, at: context.monotonic)
-        if !arrivals.isEmpty {
-          let wasSilent = exchange(&arrivals[link].isSilent, with: false)
-          arrivals[link].detector.hear(at: context.monotonic, learns: !wasSilent)
-        }
+        phiDetectors.hearHello(over: link, at: context.monotonic)
       }
     }
     switch message {

@@ -82,6 +82,14 @@ public struct Registry: Hashable, Sendable {
     self.version = version
   }
 
+  /// Whether the registry already reflects a decision.
+  func isApplied(_ decision: Decision) -> Bool {
+    switch decision.serviceState {
+    case .serving, .quarantined, .spare: self[decision.node] == decision.serviceState
+    case .drained: self[decision.node] != .serving
+    }
+  }
+
   // MARK: Keys
 
   /// Returns the node that owns `key`. Keys are distributed evenly across all nodes. The keys of an out-of-service

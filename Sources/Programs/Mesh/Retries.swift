@@ -41,17 +41,17 @@ package struct Retries: Sendable {
 
   private static let wholeRetry: Int64 = 1_000_000, maxBudget = 10 * wholeRetry
 
-  fileprivate let settings: RetrySettings
+  private let settings: RetrySettings
   /// The pending operations, keyed by client request ID. Never iterated: the order would not be deterministic.
   private var operations: [RequestID: MeshOperation] = [:]
   /// The remaining retry budget, in millionths of a retry.
   private var remainingBudget = maxBudget
   /// The retries that have not been assigned a backoff delay yet. Once scheduled, they move to `planned`, which is
   /// sorted by due time.
-  fileprivate var unplanned: [Attempt] = []
-  fileprivate var planned: [(due: Instant, attempt: Attempt)] = []
+  fileprivate private(set) var unplanned: [Attempt] = []
+  private var planned: [(due: Instant, attempt: Attempt)] = []
   /// The attempts that started when the retry timer last fired. Read by the checker.
-  package fileprivate(set) var begun: [Attempt] = []
+  package private(set) var begun: [Attempt] = []
 
   init(_ settings: RetrySettings) { self.settings = settings }
 
@@ -72,31 +72,43 @@ package struct Retries: Sendable {
     unplanned.append((attempt.nextAttempt, operation))
     return true
   }
+
+  /// Draws the backoff delays of the unplanned retries.
+  fileprivate mutating func plan(_ context: inout StepContext) {
+    for attempt in exchange(&unplanned, with: []) {
+      let pause = settings.backoff.pause(after: UInt32(attempt.request.retries - 1))
+      let due = context.monotonic + context.choose(.meshRetry, slot: 6, from: pause)
+      let index = planned.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
+      planned.insert((due, attempt), at: index)
+    }
+  }
+
+  fileprivate var nextDue: Instant? { planned.first?.due }
+
+  /// Removes and returns the retries that are due.
+  fileprivate mutating func beginDue(at now: Instant) -> [Attempt] {
+    begun = planned.prefix { $0.due <= now }.map(\.attempt)
+    planned.removeFirst(begun.count)
+    return begun
+  }
 }
 
 extension Mesh {
   /// Schedules this step's new retries with their backoff delays.
   mutating func planRetries(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard !retries!.value.unplanned.isEmpty else { return }
-    for attempt in exchange(&retries!.value.unplanned, with: []) {
-      let pause = retries!.value.settings.backoff.pause(after: UInt32(attempt.request.retries - 1))
-      let due = context.monotonic + context.choose(.meshRetry, slot: 6, from: pause)
-      let index = retries!.value.planned.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
-      retries!.value.planned.insert((due, attempt), at: index)
-    }
+    retries!.value.plan(&context)
     setRetryTimer(at: context.monotonic, &effects)
   }
 
   mutating func retry(at now: Instant, _ effects: inout Effects<Mesh>) {
-    let due = retries!.value.planned.prefix { $0.due <= now }.map(\.attempt)
-    retries!.value.planned.removeFirst(due.count)
-    retries!.value.begun = due
+    let due = retries!.value.beginDue(at: now)
     for attempt in due { ask(attempt.request, attempt.operation, at: now, &effects) }
     setRetryTimer(at: now, &effects)
   }
 
   private func setRetryTimer(at now: Instant, _ effects: inout Effects<Mesh>) {
-    guard let next = retries?.value.planned.first?.due else { return }
+    guard let next = retries?.value.nextDue else { return }
     effects.append(.setTimer(Self.retryTimer, after: max(next - now, .zero)))
   }
 }
