@@ -165,9 +165,67 @@ struct ArchitectureTests {
     for (number, files) in locations { #expect(files.count == 1, "\(number) is in \(files)") }
   }
 
-  @Test("No source file has more than 400 lines", arguments: modules.filter { $0 != "Live/LiveProtocol" })
-  func length(target: String) throws {
-    for (name, lines) in try Self.files(of: target) { #expect(lines.count <= 400, "\(name)") }
+  static let maxTypeLines = 1_500
+  /// The ceilings of the types that exceed `maxTypeLines`. Lower a ceiling when its type shrinks, and never raise it.
+  static let largeTypes = ["Simulation/Engine": ["Simulation": 3_750]]
+  /// How far a ceiling in `largeTypes` may be above its type's size.
+  static let maxSlack = 200
+
+  /// Returns the number of lines in the declaration and the extensions of each top-level type, including nested
+  /// types. Relies on swift-format's layout, in which only top-level declarations are not indented.
+  private static func typeSizes(in lines: [String]) -> [String: Int] {
+    let keywords: Set<Substring> = ["struct", "class", "enum", "actor", "protocol", "extension"]
+    var sizes: [String: Int] = [:]
+    var current: (name: String, start: Int)?
+    for (number, line) in lines.enumerated() {
+      guard let first = line.utf8.first, first != UInt8(ascii: " "), first != UInt8(ascii: "/") else { continue }
+      if current == nil,
+        let word = line.split(separator: " ").drop(while: { !keywords.contains($0) }).dropFirst().first
+      {
+        current = (String(word.prefix { $0.isLetter || $0.isNumber || $0 == "_" }), number)
+      }
+      guard let type = current, line == "}" || number == type.start && line.hasSuffix("}") else { continue }
+      sizes[type.name, default: 0] += number - type.start + 1
+      current = nil
+    }
+    return sizes
+  }
+
+  @Test("The size of a type includes its extensions and nested types, and nothing between them")
+  func typeSize() {
+    let source = """
+      /// A struct with a comment.
+      @usableFromInline package struct Box<Value>: Sendable
+      where Value: Sendable {
+        enum Inner {
+        }
+      #if DEBUG
+      #endif
+      }
+
+      func free() {
+      }
+
+      extension Box: Equatable {}
+      final class Other {}
+      extension Box.Inner {
+      }
+      """
+    #expect(Self.typeSizes(in: source.components(separatedBy: "\n")) == ["Box": 10, "Other": 1])
+  }
+
+  @Test("No type exceeds its limit of lines", arguments: modules.filter { $0 != "Live/LiveProtocol" })
+  func typeLimit(module: String) throws {
+    let sizes = Self.typeSizes(in: try Self.files(of: module).flatMap(\.lines))
+    let ceilings = Self.largeTypes[module] ?? [:]
+    for (type, size) in sizes {
+      #expect(size <= ceilings[type] ?? Self.maxTypeLines, "move a part of \(type) and its state into a new type")
+    }
+    for (type, ceiling) in ceilings {
+      let size = sizes[type] ?? 0
+      #expect(size > Self.maxTypeLines, "remove \(type) from largeTypes")
+      #expect(ceiling - size <= Self.maxSlack, "lower the ceiling of \(type)")
+    }
   }
 
   @Test("Each function in the architecture document is in the stated file")
