@@ -225,7 +225,7 @@ struct EpisodeParts {
     func draw() -> PlannedFault.Branch { all[draws.index(weighted: all.map { Double($0.weight) })] }
     // An operator would not restart servers concurrently, or interleave procedures that assume a complete cluster.
     func canOverlap(_ branch: PlannedFault.Branch) -> Bool {
-      (branch.action.fault as? any Action).map { !$0.endsServers && $0.steps.count == 1 } ?? true
+      (branch.action.fault as? any Action).map { !$0.endsServers && $0.instructions.count == 1 } ?? true
     }
     var branches = [draw()]
     if canOverlap(branches[0]), alwaysRepeated || draws.happens(.repeatsAction) {

@@ -35,7 +35,7 @@ private struct SingleStep<Name: StepName>: ServerAction {
     get { step.hosts ?? .random }
     set { step.hosts = newValue }
   }
-  var steps: [ActionStep] { [ActionStep(step.actionKind, on: nil)] }
+  var instructions: [Instruction] { [Instruction(step.instruction, on: nil)] }
   var isRolling: Bool { false }
   var lasts: Bool { Name.kind == .stop }
   var suspendsServers: Bool { step.kind == .signal && step.signal == .stop }
@@ -59,7 +59,7 @@ private struct Upgrade: ServerAction {
   var stop = OperatorStep(kind: .stop)
   var start = OperatorStep(kind: .start)
 
-  var steps: [ActionStep] { [stop, start].map { ActionStep($0.actionKind, on: nil) } }
+  var instructions: [Instruction] { [stop, start].map { Instruction($0.instruction, on: nil) } }
   var isRolling: Bool { true }
   var lasts: Bool { false }
 
@@ -82,7 +82,7 @@ private struct Steps: ServerAction {
   var hosts: Selector
   var list: [OperatorStep] = []
 
-  var steps: [ActionStep] { list.map { ActionStep($0.actionKind, on: $0.hosts) } }
+  var instructions: [Instruction] { list.map { Instruction($0.instruction, on: $0.hosts) } }
   var isRolling: Bool { true }
   var lasts: Bool { false }
 

@@ -45,7 +45,7 @@ struct OperatorStep: Hashable, Sendable {
 
   var stop: ServerStop { ServerStop(signal: stopSignal?.number ?? ServerStop.ownSignal, within: time) }
 
-  var actionKind: ActionStep.Kind {
+  var instruction: Instruction.Kind {
     switch kind {
     case .run, .signal, .files, .http, .wipe:
       .order(self, endsServer: kind == .signal && signal.requestsTermination)

@@ -1,33 +1,40 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// An operator action on real servers, modeled as a fault with sequential steps. The fault ends after its last
-/// step; its duration serves as a timeout.
-package protocol Action: HostFault {
-  var steps: [ActionStep] { get }
-  /// Whether each host completes all steps of the action before the next host starts. If false, all hosts run each
-  /// step together.
+/// A fault that executes instructions one after another, and ends after the last one.
+package protocol Procedure: HostFault {
+  var instructions: [Instruction] { get }
+  /// Whether each host completes all instructions before the next host starts. If false, all hosts execute each
+  /// instruction together.
   var isRolling: Bool { get }
   /// Whether the fault stays active for its full duration. If so, any servers that it stopped remain stopped until
   /// it ends.
   var lasts: Bool { get }
+}
+
+/// An operator action on real servers. Unlike other procedures, it can fail, and its duration serves as a timeout.
+package protocol Action: Procedure {
   /// Whether the action leaves its servers suspended by `SIGSTOP`.
   var suspendsServers: Bool { get }
 }
 
-package struct ActionStep: Sendable {
+package struct Instruction: Sendable {
   package enum Kind: Sendable {
-    /// Sends the host an `ActionCommand`. The step completes when the host reports the result.
+    /// Sends the host an `ActionCommand`. The instruction completes when the host reports the result.
     case order(any AdministratorCommand, endsServer: Bool)
     case stop(ServerStop)
-    /// Starts the server. The step completes when the server is ready.
+    /// Starts the server. The instruction completes when the server is ready.
     case start(variant: Int?)
     case retire
     case wait(Nanoseconds)
+    /// Crashes the process, optionally switches it to another variant, and keeps it down for a while.
+    case crash(variant: Int?, downFor: Nanoseconds)
+    /// Lets a crashed process start. The instruction completes when one incarnation has been up for the given time.
+    case boot(upFor: Nanoseconds)
   }
 
   let kind: Kind
-  /// The hosts that run the step; nil for the action's current target hosts.
+  /// The hosts that execute the instruction; nil for the procedure's current target hosts.
   let hosts: Selector?
 
   package init(_ kind: Kind, on hosts: Selector?) {
@@ -48,7 +55,7 @@ package struct ServerStop: Hashable, Sendable {
   }
 }
 
-/// The input that tells a host to run one step of an action.
+/// The input that tells a host to execute one instruction of an action.
 package struct ActionCommand: AdministratorCommand {
   /// The ID of the fault occurrence that issued the command.
   package let number: UInt32
@@ -61,13 +68,13 @@ package struct ActionCommand: AdministratorCommand {
   package func fold(into digest: inout Digest) { task?.fold(into: &digest) }
 }
 
-/// The execution state of a multi-step action.
-struct ActionProgress: Hashable, Sendable {
+/// The execution state of a procedure.
+struct ProcedureProgress: Hashable, Sendable {
   /// The remaining batches of target hosts, starting with the current batch.
   var turns: [[NodeID]]
-  /// The index of the current step; -1 before the first one.
-  var step = -1
-  /// The hosts that are still running the current step, each with its incarnation when the step began.
+  /// The index of the current instruction; -1 before the first one.
+  var position = -1
+  /// The hosts that are still executing the current instruction, each with the incarnation that it applies to.
   var pending: [NodeID: UInt32] = [:]
   var resumesAt = Instant.zero
   /// Whether any host received a command. Even a failed command may have taken effect.
@@ -77,36 +84,42 @@ struct ActionProgress: Hashable, Sendable {
   var awaitsStop = false
 }
 
+extension Procedure {
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    let progress = ProcedureProgress(turns: isRolling ? fault.hosts.map { [$0] } : [fault.hosts])
+    simulation.changeFault(fault.number) {
+      $0.progress = progress
+      $0.hosts = []
+    }
+    endPhase(of: fault, in: &simulation)
+  }
+
+  package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    simulation.continueProcedure(fault.number)
+  }
+}
+
 extension Action {
   package var suspendsServers: Bool { false }
   /// Whether the action retires a node, changing the cluster's membership.
-  package var retires: Bool { steps.contains { if case .retire = $0.kind { true } else { false } } }
+  package var retires: Bool { instructions.contains { if case .retire = $0.kind { true } else { false } } }
   /// Whether the action terminates a server, which may then lose unpersisted state.
   package var endsServers: Bool {
-    steps.contains { step in
-      switch step.kind {
-      case .stop, .retire, .order(_, endsServer: true): true
-      case .start, .wait, .order: false
+    instructions.contains { instruction in
+      switch instruction.kind {
+      case .stop, .crash, .retire, .order(_, endsServer: true): true
+      case .start, .boot, .wait, .order: false
       }
     }
   }
-  /// Whether any step has a host selector, which may involve a random choice.
-  package var makesChoices: Bool { steps.contains { $0.hosts != nil } }
+  /// Whether any instruction has a host selector, which may involve a random choice.
+  package var makesChoices: Bool { instructions.contains { $0.hosts != nil } }
   package var preferredTriggers: [FaultTrigger.Event?] { [] }
 
   /// Marks the host's server as stopped, so that it is not restarted. This is applied only to hosts on which the
   /// action stopped the server.
   package func change(_ host: inout HostState) {
-    for step in steps { if case .stop(let stop) = step.kind { host.stop = stop } }
-  }
-
-  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    let progress = ActionProgress(turns: isRolling ? fault.hosts.map { [$0] } : [fault.hosts])
-    simulation.changeFault(fault.number) {
-      $0.progress = progress
-      $0.hosts = []
-    }
-    simulation.continueActions()
+    for instruction in instructions { if case .stop(let stop) = instruction.kind { host.stop = stop } }
   }
 
   package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
@@ -138,25 +151,30 @@ extension Recording {
 }
 
 extension Simulation {
-  /// Starts all action steps that are due.
   mutating func continueActions() {
-    for fault in faults.active where fault.progress != nil {
-      while continueAction(fault.number) {}
-    }
+    for fault in faults.active where fault.isActionInProgress { continueProcedure(fault.number) }
   }
 
-  /// Advances an action if its current step is complete. Returns true if a new step started.
-  private mutating func continueAction(_ number: UInt32) -> Bool {
+  /// Starts the instructions of a procedure that are due.
+  fileprivate mutating func continueProcedure(_ number: UInt32) {
+    while advanceProcedure(number) {}
+  }
+
+  /// Advances a procedure if its current instruction is complete. Returns true if a new instruction started.
+  private mutating func advanceProcedure(_ number: UInt32) -> Bool {
     guard let fault = faults.active.first(where: { $0.number == number }), var progress = fault.progress,
-      let action = fault.action.fault as? any Action, now >= progress.resumesAt
+      let procedure = fault.action.fault as? any Procedure, now >= progress.resumesAt
     else { return false }
     for (host, incarnation) in progress.pending.sorted(by: { $0.key < $1.key }) {
-      switch action.steps[progress.step].kind {
+      switch procedure.instructions[progress.position].kind {
       case .order where !isUp(host.index) || processes[host.index].incarnation != incarnation:
         fail(number, on: host, "it went down meanwhile")
         return false
       case .stop where plan.system?.service(of: host.index) == .stopped: continue
       case .start where plan.system?.service(of: host.index) == .ready: continue
+      // After a core of the cluster is healed, the fault keeps its host down permanently.
+      case .crash where core.isEmpty: continue
+      case .boot where isUp(host.index) && processes[host.index].incarnation == incarnation: continue
       default: return false
       }
     }
@@ -165,44 +183,61 @@ extension Simulation {
     }
     progress.awaitsStop = false
     progress.pending = [:]
-    progress.step += 1
-    if progress.step == action.steps.count {
+    progress.position += 1
+    if progress.position == procedure.instructions.count {
       progress.turns.removeFirst()
-      progress.step = 0
+      progress.position = 0
     }
     guard let subjects = progress.turns.first else {
       changeFault(number) { $0.progress = nil }
-      if !action.lasts { endFault(number) }
+      if !procedure.lasts { endFault(number) }
       return false
     }
-    let step = action.steps[progress.step]
+    let instruction = procedure.instructions[progress.position]
     changeFault(number) { $0.progress = progress }
-    guard let hosts = step.hosts.map({ targets(fault.choiceKey).hosts($0, besides: subjects) }) ?? subjects else {
-      fail(number, on: subjects[0], "step \(progress.step + 1) found no host")
+    guard let hosts = instruction.hosts.map({ targets(fault.choiceKey).hosts($0, besides: subjects) }) ?? subjects
+    else {
+      fail(number, on: subjects[0], "action \(progress.position + 1) found no host")
       return false
     }
     // A command for `others` runs only once, on one of those hosts.
-    let isOnce = if case .order = step.kind { step.hosts == .others } else { false }
+    let isOnce = if case .order = instruction.kind { instruction.hosts == .others } else { false }
     for host in isOnce ? [hosts.first { isUp($0.index) } ?? hosts[0]] : hosts {
-      guard let failureReason = begin(step.kind, on: host, for: subjects[0], by: fault) else { continue }
+      guard let failureReason = begin(instruction.kind, on: host, for: subjects[0], by: fault) else { continue }
       fail(number, on: host, failureReason)
       return false
     }
     return true
   }
 
-  /// Starts a step on a host. Returns nil on success, or the reason why the step cannot run.
-  private mutating func begin(_ step: ActionStep.Kind, on host: NodeID, for subject: NodeID, by fault: ActiveFault)
+  /// Starts an instruction on a host. Returns nil on success, or the reason why it cannot be executed.
+  private mutating func begin(
+    _ instruction: Instruction.Kind, on host: NodeID, for subject: NodeID, by fault: ActiveFault
+  )
     -> String?
   {
     let index = host.index
     let isAbsent = absent.contains(host)
     let unavailable = isAbsent ? "it is absent" : isUp(index) ? nil : "it is down"
-    switch step {
+    switch instruction {
     case .wait(let time):
-      let end = now + time
-      changeFault(fault.number) { $0.progress?.resumesAt = end }
-      queue.push(.faultPhaseEnds(fault.number), at: end)
+      suspend(fault, for: time)
+      return nil
+    case .crash(let variant, let time):
+      changeFault(fault.number) { $0.hosts.append(host) }
+      reconfigure(host, as: variant, by: fault)
+      crash(host, by: fault)
+      update(host)
+      awaitIncarnation(of: host, for: time, by: fault)
+      return nil
+    case .boot(let time):
+      changeFault(fault.number) {
+        $0.hosts.removeAll { $0 == host }
+        $0.progress?.pending[host] = ActiveFault.none
+      }
+      update(host)
+      // If another fault keeps the process down, `watchStart` continues.
+      if !processes[index].isKeptDown { awaitIncarnation(of: host, for: time, by: fault) }
       return nil
     case .order(let task, _):
       guard unavailable == nil else { return unavailable }
@@ -215,7 +250,7 @@ extension Simulation {
       faults.credit(.serversStopped, fault: Int32(fault.index))
     case .start(let variant):
       guard isAbsent || fault.hosts.contains(host) else { return "it is neither absent nor stopped by this action" }
-      if let variant { reconfigure(host, as: variant, by: fault) }
+      reconfigure(host, as: variant, by: fault)
       // The new program takes effect only when the host starts its server.
       processes[index].program = plan.program(of: index, variant: processes[index].variant)
       absent.removeAll { $0 == host }
@@ -235,6 +270,33 @@ extension Simulation {
     return nil
   }
 
+  private mutating func suspend(_ fault: ActiveFault, for time: Nanoseconds) {
+    let end = now + time
+    changeFault(fault.number) { $0.progress?.resumesAt = end }
+    queue.push(.faultPhaseEnds(fault.number), at: end)
+  }
+
+  /// Applies the current instruction to the host's current incarnation, and checks it again after `time`.
+  private mutating func awaitIncarnation(of host: NodeID, for time: Nanoseconds, by fault: ActiveFault) {
+    let incarnation = processes[host.index].incarnation
+    changeFault(fault.number) { $0.progress?.pending[host] = incarnation }
+    suspend(fault, for: time)
+  }
+
+  /// Called when a process has started. If a procedure waits for the process to stay up, the wait starts over.
+  mutating func watchStart(of index: Int) {
+    // The process may have exited in its first step.
+    guard processes[index].state != .down else { return }
+    let host = NodeID(UInt32(index))
+    for fault in faults.active {
+      guard let progress = fault.progress, let awaited = progress.pending[host],
+        awaited != processes[index].incarnation, let procedure = fault.action.fault as? any Procedure,
+        case .boot(let time) = procedure.instructions[progress.position].kind
+      else { continue }
+      awaitIncarnation(of: host, for: time, by: fault)
+    }
+  }
+
   /// Records that a host finished an action's command, and fails the action if the command failed.
   mutating func finishCommand(of number: UInt32, on host: NodeID, failure: String?) {
     guard let fault = changeFault(number, { $0.progress?.pending[host] = nil }) else { return }
@@ -249,17 +311,17 @@ extension Simulation {
     endFault(number)
   }
 
-  /// Fails an action that timed out before completing its last step.
+  /// Fails an action that timed out before completing its last instruction.
   mutating func abandon(_ fault: ActiveFault) {
     guard let progress = fault.progress, let action = fault.action.fault as? any Action else { return }
     let host = progress.pending.keys.min() ?? progress.turns[0][0]
     let awaited =
-      switch action.steps[max(0, progress.step)].kind {
+      switch action.instructions[max(0, progress.position)].kind {
       case _ where !isUp(host.index): "it was down"
       case .order(let task, _): "it was still to \(task.summary)"
       case .stop: "it had not stopped"
-      case .start: "it was not ready"
-      case .retire, .wait: "steps were left"
+      case .start, .boot: "it was not ready"
+      case .retire, .wait, .crash: "actions were left"
       }
     let last = plan.system?.lastError(of: host.index).map { " (\($0))" } ?? ""
     noteFailure(of: fault, on: host, "when the time was over, \(awaited)\(last)")

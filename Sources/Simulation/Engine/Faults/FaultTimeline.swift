@@ -9,7 +9,7 @@ package struct FaultTimeline: Hashable, Sendable {
     package let action: FaultAction
     /// The affected hosts; empty if the fault affects links.
     package let hosts: [NodeID]
-    /// Whether this is an operator action that has steps left.
+    /// Whether this is an operator action that has instructions left.
     package let isInProgress: Bool
     fileprivate let links: LinkPattern?
 
@@ -81,7 +81,7 @@ extension Simulation {
       FaultTimeline.Disturbance(
         action: fault.action,
         hosts: fault.hosts.filter { fault.acts(on: $0, incarnation: processes[$0.index].incarnation) },
-        isInProgress: fault.progress != nil, links: fault.links)
+        isInProgress: fault.isActionInProgress, links: fault.links)
     }
     let down = processes.indices.filter { processes[$0].state == .down && processes[$0].incarnation > 0 }
     let phase = FaultTimeline.Phase(

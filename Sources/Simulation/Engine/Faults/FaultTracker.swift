@@ -52,13 +52,14 @@ package struct ActiveFault: Hashable, Sendable {
   var phases: UInt32 = 0
   /// Whether the fault is in an idle phase, such as when flapping links are up.
   var isIdle = false
-  var rolling: RollingRestart.Progress?
-  /// The progress of a multi-step action; nil for other faults and after the last step.
-  var progress: ActionProgress?
+  /// The progress of a procedure; nil for other faults and after the last instruction.
+  var progress: ProcedureProgress?
   /// The kinds of effects attributed to the fault, as a bit mask with one bit for each effect's raw value.
   let effects: UInt64
 
   static let none = UInt32.max
+
+  var isActionInProgress: Bool { progress != nil && action.fault is any Action }
 
   func acts(on host: NodeID, incarnation: UInt32) -> Bool {
     guard links == nil, !isIdle, let position = hosts.firstIndex(of: host) else { return false }

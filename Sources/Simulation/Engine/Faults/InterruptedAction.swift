@@ -6,15 +6,15 @@ import FaultlinePrimitives
 package struct InterruptedAction: Sendable {
   /// The state of the action when it failed.
   let fault: ActiveFault
-  let progress: ActionProgress
-  /// Whether the action can be resumed. Only multi-step actions can. An action is not resumed if its remaining
-  /// steps would only restart a server, because stopped servers restart automatically when the action ends.
+  let progress: ProcedureProgress
+  /// Whether the action can be resumed. Only one with several instructions can. An action is not resumed if the
+  /// rest would only restart a server, because stopped servers restart automatically when the action ends.
   let isResumable: Bool
-  /// The failure message, such as `“steps on n1” failed on n2: it is down`.
+  /// The failure message, such as `“run, start for n1” failed on n2: it is down`.
   package let sentence: String
 
-  /// The hosts for which the action completed some but not all steps.
-  package var partiallyChangedHosts: [NodeID] { isResumable && progress.step > 0 ? progress.turns[0] : [] }
+  /// The hosts for which the action completed some but not all instructions.
+  package var partiallyChangedHosts: [NodeID] { isResumable && progress.position > 0 ? progress.turns[0] : [] }
 }
 
 extension Simulation {
@@ -24,30 +24,31 @@ extension Simulation {
   /// Records a failed action if it may have left the cluster partially changed.
   mutating func noteInterruption(of fault: ActiveFault, failure: String) {
     guard var progress = fault.progress, let action = fault.action.fault as? any Action else { return }
-    // A resumed action that is still waiting for its servers to stop has not started its step.
-    if progress.awaitsStop { progress.step += 1 }
-    guard progress.step > 0 || progress.hasSentCommand else { return }
-    let hasWorkLeft = action.steps[progress.step...].contains { step in
-      switch step.kind {
+    // A resumed action that is still waiting for its servers to stop has not started its instruction.
+    if progress.awaitsStop { progress.position += 1 }
+    guard progress.position > 0 || progress.hasSentCommand else { return }
+    let hasWorkLeft = action.instructions[progress.position...].contains { instruction in
+      switch instruction.kind {
       case .order, .retire: true
       case .start: action.retires || !absent.isEmpty
-      case .stop, .wait: false
+      case .stop, .wait, .crash, .boot: false
       }
     }
     guard hasWorkLeft else { return }
     let sentence = "“\(faults.records[fault.index].name)” failed \(failure)"
     faults.interrupted.append(
-      InterruptedAction(fault: fault, progress: progress, isResumable: action.steps.count > 1, sentence: sentence))
+      InterruptedAction(
+        fault: fault, progress: progress, isResumable: action.instructions.count > 1, sentence: sentence))
   }
 
-  /// Resumes the oldest interrupted action at its failed step. Hosts that the action had not reached are skipped.
+  /// Resumes the oldest interrupted action at its failed instruction. Hosts that the action had not reached are skipped.
   ///
   /// - Parameter limit: the timeout for the resumed action.
   package mutating func resumeAction(within limit: Nanoseconds) {
     guard let position = faults.interrupted.firstIndex(where: \.isResumable) else { return }
     let interrupted = faults.interrupted.remove(at: position)
-    var progress = ActionProgress(turns: [interrupted.progress.turns[0]])
-    progress.step = interrupted.progress.step - 1
+    var progress = ProcedureProgress(turns: [interrupted.progress.turns[0]])
+    progress.position = interrupted.progress.position - 1
     progress.hasSentCommand = true
     progress.awaitsStop = true
     var fault = interrupted.fault

@@ -137,7 +137,7 @@ extension Simulation {
       faults.active.append(fault)
     }
     if acts { found.action.fault.begin(fault, in: &self) }
-    // Multi-step actions update their hosts as each step runs.
+    // Actions update their hosts as each instruction runs.
     if !isInstant, !(found.action.fault is any Action) { update(fault) }
     recordFaultPhase()
   }
@@ -287,13 +287,6 @@ extension Simulation {
     faults.credit(.recordsTorn, fault: number, count: UInt64(crashOutcome.torn))
     faults.credit(.recordsSurvived, fault: number, count: UInt64(crashOutcome.survived))
     faults.credit(.recordsSpared, fault: number, count: UInt64(crashOutcome.spared))
-  }
-
-  /// Crashes the process and restarts it immediately.
-  mutating func restart(_ host: NodeID, by fault: ActiveFault) {
-    guard processes[host.index].state != .down else { return }
-    crash(host, by: fault)
-    scheduleStart(of: host.index, at: now)
   }
 
   // MARK: Commands

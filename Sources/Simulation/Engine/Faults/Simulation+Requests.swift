@@ -2,7 +2,7 @@ import FaultlinePrimitives
 
 /// The state of a fault that a test has requested.
 package enum RequestedFault: Sendable {
-  /// An operator action has steps left.
+  /// An operator action has instructions left.
   case starting
   /// The fault is active, or waits for its trigger.
   case inEffect
@@ -43,7 +43,7 @@ extension Simulation {
     guard let active = faults.active.first(where: { $0.index == index }) else {
       return .ended(hosts: occurrence.hosts)
     }
-    return active.progress == nil ? .inEffect : .starting
+    return active.isActionInProgress ? .starting : .inEffect
   }
 }
 

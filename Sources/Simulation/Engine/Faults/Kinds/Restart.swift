@@ -15,7 +15,7 @@ package struct Restart: HostFault {
   package var instantName: String? { "a restart" }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    for host in fault.hosts { simulation.restart(host, by: fault) }
+    for host in fault.hosts { simulation.restart(host, as: nil, by: fault) }
   }
 }
 
@@ -48,10 +48,7 @@ package struct Reconfiguration: HostFault {
   package var instantName: String? { "a reconfiguration" }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    for host in fault.hosts {
-      simulation.reconfigure(host, as: variant, by: fault)
-      simulation.restart(host, by: fault)
-    }
+    for host in fault.hosts { simulation.restart(host, as: variant, by: fault) }
   }
 }
 
@@ -81,10 +78,18 @@ extension Format<Int> {
 }
 
 extension Simulation {
-  /// Switches a process to another program variant, effective at its next start.
-  mutating func reconfigure(_ host: NodeID, as variant: Int, by fault: ActiveFault) {
+  /// Crashes a process and restarts it immediately. A process that is down only switches its variant.
+  fileprivate mutating func restart(_ host: NodeID, as variant: Int?, by fault: ActiveFault) {
+    reconfigure(host, as: variant, by: fault)
+    guard processes[host.index].state != .down else { return }
+    crash(host, by: fault)
+    scheduleStart(of: host.index, at: now)
+  }
+
+  /// Switches a process to another program variant, effective at its next start. Nil keeps the current variant.
+  mutating func reconfigure(_ host: NodeID, as variant: Int?, by fault: ActiveFault) {
     let index = host.index
-    guard processes[index].variant != variant else { return }
+    guard let variant, processes[index].variant != variant else { return }
     processes[index].variant = variant
     faults.credit(.processesReconfigured, fault: Int32(fault.index))
     // A process that is down already holds its next program, which must be replaced.
