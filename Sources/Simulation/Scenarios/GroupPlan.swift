@@ -67,7 +67,7 @@ extension Scenario {
 
   /// Whether the scenario's own commands or operator actions may change the members.
   package var scriptsMembership: Bool {
-    faults.flatMap(\.actions).contains { ["membership", "run", "steps"].contains($0.kind) }
+    faults.flatMap(\.actions).contains { ["membership", "run", "procedure"].contains($0.kind) }
   }
 
   /// The scenario with a loop that applies no remediation; nil if it has no loop.

@@ -68,9 +68,9 @@ extension Workload {
       }
       return "only the first has \(only[0]), and only the second \(only[1])"
     }
-    // For a transaction, show only the first step that differs.
-    let step = zip(first.elements, second.elements).first { $0 != $1 && $0.list != nil }
-    return "they returned \((step?.0 ?? first).brief) and \((step?.1 ?? second).brief)"
+    // For a transaction, show only the first micro-operation that differs.
+    let pair = zip(first.elements, second.elements).first { $0 != $1 && $0.list != nil }
+    return "they returned \((pair?.0 ?? first).brief) and \((pair?.1 ?? second).brief)"
   }
 }
 

@@ -83,23 +83,23 @@ package struct Log: Workload {
   }
 }
 
-/// One step of a log operation. In Jepsen histories, each operation is a list of `[:send k [offset message]]` and
-/// `[:poll {k pairs}]` steps.
-private enum LogStep {
+/// One micro-operation of a log operation. In Jepsen histories, each operation is a list of `[:send k [offset message]]` and
+/// `[:poll {k pairs}]` elements.
+private enum LogMicroOperation {
   case send(key: String, message: Value, offset: Int64?)
   case poll(Value)
 
-  static func steps(of call: Call, _ outcome: Outcome?) -> [LogStep] {
+  static func all(of call: Call, _ outcome: Outcome?) -> [LogMicroOperation] {
     let operation = call.operation
     let result = outcome?.value ?? .null
     if let key = operation.key {
       return [.send(key: "\(key)", message: operation.value ?? .null, offset: result.integer)]
     }
     if operation.function == .poll, result.map != nil { return [.poll(result)] }
-    return (outcome == nil ? operation.value ?? .null : result).elements.map(\.elements).compactMap { step in
-      if step.count == 2, step[0] == "poll" { return .poll(step[1]) }
-      guard step.count == 3, step[0] == "send" else { return nil }
-      return .send(key: "\(step[1])", message: step[2].list?.last ?? step[2], offset: step[2].list?.first?.integer)
+    return (outcome == nil ? operation.value ?? .null : result).elements.map(\.elements).compactMap { part in
+      if part.count == 2, part[0] == "poll" { return .poll(part[1]) }
+      guard part.count == 3, part[0] == "send" else { return nil }
+      return .send(key: "\(part[1])", message: part[2].list?.last ?? part[2], offset: part[2].list?.first?.integer)
     }
   }
 }
@@ -141,7 +141,7 @@ private struct KnownLogs {
 
   init(_ history: History) {
     for call in history.calls where call.isOK {
-      for case .poll(let response) in LogStep.steps(of: call, call.outcome) {
+      for case .poll(let response) in LogMicroOperation.all(of: call, call.outcome) {
         for (key, pairs) in response.members {
           for pair in pairs.elements {
             readers[[.text(key), pair.elements.last ?? .null], default: []].append(call)
@@ -153,14 +153,15 @@ private struct KnownLogs {
 
   /// Returns the successful operations that polled a message sent by `call`.
   private func readers(of call: Call) -> [Call] {
-    LogStep.steps(of: call, nil).flatMap { step -> [Call] in
-      if case .send(let key, let message, _) = step { readers[[.text(key), message]] ?? [] } else { [] }
+    LogMicroOperation.all(of: call, nil).flatMap { part -> [Call] in
+      if case .send(let key, let message, _) = part { readers[[.text(key), message]] ?? [] } else { [] }
     }
   }
 
   mutating func begin(_ call: Call) {
     invocations += 1
-    for case .send(let key, let message, _) in LogStep.steps(of: call, nil) where call.outcome?.kind != .fail {
+    for case .send(let key, let message, _) in LogMicroOperation.all(of: call, nil)
+    where call.outcome?.kind != .fail {
       logs[key, default: Known()].sent[message] = .some(nil)
     }
     guard call.operation.function == .commitOffsets else { return }
@@ -195,8 +196,8 @@ private struct KnownLogs {
     if call.operation.function == .listOffsets {
       return outcome.value?.members.lazy.compactMap { [self] in check($0.value, of: $0.key, call) }.first
     }
-    for step in LogStep.steps(of: call, outcome) {
-      switch step {
+    for part in LogMicroOperation.all(of: call, outcome) {
+      switch part {
       case .send(let key, let message, let offset):
         logs[key]?.sends.append((message, call))
         guard let offset else { continue }
@@ -225,7 +226,7 @@ private struct KnownLogs {
   /// Records the polls of a transaction that did not commit. Like all other polls, they must not skip messages.
   private mutating func notePolls(ofAborted call: Call) {
     guard !subscribers.contains(call.client), var next = positions[call.client] else { return }
-    for case .poll(let response) in LogStep.steps(of: call, call.outcome) {
+    for case .poll(let response) in LogMicroOperation.all(of: call, call.outcome) {
       for (key, pairs) in response.members {
         guard let first = pairs.elements.first?.elements.first?.integer, let from = next.removeValue(forKey: key)
         else { continue }

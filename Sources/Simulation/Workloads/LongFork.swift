@@ -31,9 +31,9 @@ package struct LongFork: Workload {
   }
 
   private static func unwrittenValue(in history: History) -> Anomaly? {
-    let steps = history.calls.filter { $0.outcome?.kind != .fail }.flatMap { $0.operation.value?.elements ?? [] }
+    let parts = history.calls.filter { $0.outcome?.kind != .fail }.flatMap { $0.operation.value?.elements ?? [] }
       .map(\.elements)
-    let written = Set(steps.filter { $0.first == "w" }.map { $0.dropFirst() })
+    let written = Set(parts.filter { $0.first == "w" }.map { $0.dropFirst() })
     // A history without writes recorded only its reads, so their values cannot be checked.
     guard history.calls.contains(where: { $0.operation.value?.elements.first?.elements.first == "w" }) else {
       return nil
@@ -54,27 +54,28 @@ package struct LongFork: Workload {
     var positions: [Set<Value>: Int] = [:]
     var acknowledged: [Value: Call] = [:]
     for call in history.calls where call.isOK {
-      let steps = (call.outcome?.value?.elements ?? []).map(\.elements)
-      guard steps.allSatisfy({ $0.count == 3 }) else {
+      let parts = (call.outcome?.value?.elements ?? []).map(\.elements)
+      guard parts.allSatisfy({ $0.count == 3 }) else {
         return .violated(
           Anomaly(
-            "replies-are-valid", call, "returned \(call.outcome?.value?.brief ?? ""); expected a list of steps"))
+            "replies-are-valid", call,
+            "returned \(call.outcome?.value?.brief ?? ""); expected a list of micro-operations"))
       }
-      for step in steps where step[0] == "w" { acknowledged[step[1]] = call }
-      guard steps.allSatisfy({ $0[0] == "r" }) else { continue }
+      for part in parts where part[0] == "w" { acknowledged[part[1]] = call }
+      guard parts.allSatisfy({ $0[0] == "r" }) else { continue }
       if call.isFinal,
-        let lost = steps.first(where: { $0[2] == .null && acknowledged[$0[1]]?.end ?? .max < call.call })
+        let lost = parts.first(where: { $0[2] == .null && acknowledged[$0[1]]?.end ?? .max < call.call })
       {
         let phrase = "lacks key \(lost[1]) at the end, although its write was acknowledged"
         return .violated(
           Anomaly("no-write-is-lost", call, phrase, related: [acknowledged[lost[1]]].compactMap(\.self)))
       }
-      let keys = Set(steps.map { $0[1] })
+      let keys = Set(parts.map { $0[1] })
       if positions[keys] == nil {
         positions[keys] = groups.count
         groups.append([])
       }
-      groups[positions[keys] ?? 0].append((call, Set(steps.filter { $0[2] != .null }.map { $0[1] })))
+      groups[positions[keys] ?? 0].append((call, Set(parts.filter { $0[2] != .null }.map { $0[1] })))
     }
     var partial = 0
     for reads in groups.map({ $0.sorted { $0.found.count < $1.found.count } }) {

@@ -3,11 +3,11 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-// The value of a transaction is a list of steps, and its result is the same list with the results of the reads.
+// The value of a transaction is a list of micro-operations. Its result is the same list, with the reads filled in.
 extension Function {
-  /// Runs steps `["append", key, element]` and `["r", key, null]` as one transaction. A read returns the key's list.
+  /// Runs `["append", key, element]` and `["r", key, null]` as one transaction. A read returns the key's list.
   public static let listTransaction = Function("txn", of: "lists")
-  /// Runs steps `["w", key, value]` and `["r", key, null]` as one transaction. A read of an absent key returns `null`.
+  /// Runs `["w", key, value]` and `["r", key, null]` as one transaction. A read of an absent key returns `null`.
   public static let registerTransaction = Function("txn", of: "registers")
 }
 
@@ -17,13 +17,13 @@ package struct RandomTransactions: Workload {
   static let lists = RandomTransactions(name: "list-append", function: .listTransaction)
   static let registers = RandomTransactions(name: "rw-register", function: .registerTransaction)
 
-  /// The maximum number of steps per transaction, also used to give each step a unique value to write.
-  private static let maxSteps: UInt64 = 10
+  /// The maximum number of micro-operations per transaction, also used to give each of them a unique value to write.
+  private static let lengthLimit: UInt64 = 10
 
   package let name: String
   private let function: Function
   private var activeKeys: UInt64 = 5
-  private var steps: UInt64 = 4
+  private var maxLength: UInt64 = 4
   private var writesPerKey: UInt64 = 16
 
   private init(name: String, function: Function) {
@@ -38,7 +38,7 @@ package struct RandomTransactions: Workload {
         "The number of keys that transactions use at a time. Each key is chosen twice as often as the previous key."
       ),
       Key(
-        "steps", \.steps, .integer(1...Self.maxSteps),
+        "max_txn_length", \.maxLength, .integer(1...Self.lengthLimit),
         "The maximum number of reads and writes per transaction."),
       Key(
         "writes_per_key", \.writesPerKey, .integer(1...100_000),
@@ -53,23 +53,23 @@ package struct RandomTransactions: Workload {
   /// Operations choose a slot with weight 2^slot, and the keys of busier slots are replaced proportionally more
   /// often.
   private func key(in slot: UInt64, at number: UInt64) -> Int64 {
-    // A transaction has (steps + 1) / 4 writes on average.
-    let writes = UInt128(number) * UInt128(steps + 1) << slot / UInt128(4 * totalWeight)
+    // A transaction has (maxLength + 1) / 4 writes on average.
+    let writes = UInt128(number) * UInt128(maxLength + 1) << slot / UInt128(4 * totalWeight)
     return Int64(truncatingIfNeeded: writes / UInt128(writesPerKey) * UInt128(activeKeys) + UInt128(slot))
   }
 
   private var totalWeight: UInt64 { 1 << activeKeys - 1 }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
-    let steps = (0...choices.draw(for: number, 0, below: steps)).map { step -> Value in
-      let ticket = choices.draw(for: number, 2 * step + 1, below: totalWeight) + 1
+    let microOperations = (0...choices.draw(for: number, 0, below: maxLength)).map { index -> Value in
+      let ticket = choices.draw(for: number, 2 * index + 1, below: totalWeight) + 1
       let key = Value.integer(key(in: UInt64(63 - ticket.leadingZeroBitCount), at: number))
-      guard choices.draw(for: number, 2 * step + 2, below: 2) == 0 else { return .list(["r", key, .null]) }
+      guard choices.draw(for: number, 2 * index + 2, below: 2) == 0 else { return .list(["r", key, .null]) }
       return .list([
-        function == .listTransaction ? "append" : "w", key, .integer(Int64(number * Self.maxSteps + step)),
+        function == .listTransaction ? "append" : "w", key, .integer(Int64(number * Self.lengthLimit + index)),
       ])
     }
-    return Operation(function, value: .list(steps))
+    return Operation(function, value: .list(microOperations))
   }
 
   package func finalReads(after operations: UInt64) -> [Operation] {
@@ -79,10 +79,10 @@ package struct RandomTransactions: Workload {
     return Operation.reads(of: keys.sorted(), by: function)
   }
 
-  /// Checks only that each result contains the same steps as its request.
+  /// Checks only that each result contains the same micro-operations as its request.
   package func check(_ history: History) -> WorkloadVerdict {
-    func requests(_ steps: Value?) -> [[Value]] {
-      (steps?.elements ?? []).map {
+    func requests(_ transaction: Value?) -> [[Value]] {
+      (transaction?.elements ?? []).map {
         $0.elements.count == 3 && $0.elements[0] == "r" ? $0.elements.dropLast() : $0.elements
       }
     }
@@ -94,7 +94,7 @@ package struct RandomTransactions: Workload {
       return .passed("")
     }
     let phrase =
-      "returned \(call.outcome?.value?.brief ?? "nothing"); expected the steps of the transaction, with the results of its reads"
+      "returned \(call.outcome?.value?.brief ?? "nothing"); expected the micro-operations of the transaction, with the results of its reads"
     return .violated(Anomaly("replies-are-valid", call, phrase))
   }
 }

@@ -108,12 +108,13 @@ struct ActionTests {
     #expect(try workspace.log("| stops").isEmpty && workspace.log("| version").last == "5.0 n1 version 1")
   }
 
-  @Test("Steps change a file and send a signal, replace a node, and run a command on another one")
-  func steps() throws {
-    let steps =
+  @Test("A procedure changes a file and sends a signal, replaces a node, and runs a command on another one")
+  func procedure() throws {
+    let actions =
       "{files: {write: {conf: \"for ${name}\\n\"}}}, {signal: {name: HUP}}, {wait: 1s}, retire, {start: n3}, "
       + "{run: {nodes: others, command: 'echo forgets ${node}'}}"
-    let workspace = try makeWorkspace("{at: 1s, for: 5s, steps: {nodes: n1, do: [\(steps)]}}", more: ", absent: n3")
+    let workspace = try makeWorkspace(
+      "{at: 1s, for: 5s, procedure: {nodes: n1, do: [\(actions)]}}", more: ", absent: n3")
     #expect(try workspace.run().status == 0)
     #expect(try workspace.log("for n1").last?.hasPrefix("2.0 n1 for n1") == true)
     #expect(try workspace.log("| version").last == "4.0 n3 version 1")
@@ -152,7 +153,7 @@ struct ActionTests {
 
   @Test(
     "A history with no read after a server exit is inconclusive",
-    arguments: ["steps: {nodes: n1, do: [stop, start]}", "signal: {nodes: n1, name: KILL}"])
+    arguments: ["procedure: {nodes: n1, do: [stop, start]}", "signal: {nodes: n1, name: KILL}"])
   func unread(action: String) throws {
     let workspace = try Workspace(
       "nodes: 1, server: {command: sleep 99, client: {get: {command: 'cat k || true'}, put: {command: 'echo ${value} >k'}}}",

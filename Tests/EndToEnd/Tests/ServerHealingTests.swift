@@ -28,7 +28,7 @@ struct ServerHealingTests {
         sensors: {size: {metric: 'size{db="a"}', cause: bloated},
           unhealthy: {check: [http: 'GET http://${node}:8080/health'], cause: sick}},
         custom_remediations: {compact: [files: {write: {metrics: 'size{db="a"} 1'}}]},
-        steps: {restart: [stop, start]}, playbook: {bloated: [rebuild, compact]}}}
+        actions: {restart: [stop, start]}, playbook: {bloated: [rebuild, compact]}}}
       """, files: ["server.py": Self.server])
   }
 
@@ -116,9 +116,9 @@ struct ServerHealingTests {
   @Test(
     "An unknown name is rejected with a suggestion",
     arguments: [
-      ("sensors.sync_tim={mean: a}", "sync_time"), ("steps.restrat=[stop]", "restart"),
-      ("playbook.bloated=[compakt]", "compact"), ("steps.restart=[start: {variant: bose}]", "base"),
-      ("steps.remove=[run: {command: 'echo ${leadr}'}]", "leader"),
+      ("sensors.sync_tim={mean: a}", "sync_time"), ("actions.restrat=[stop]", "restart"),
+      ("playbook.bloated=[compakt]", "compact"), ("actions.restart=[start: {variant: bose}]", "base"),
+      ("actions.remove=[run: {command: 'echo ${leadr}'}]", "leader"),
     ])
   func unknown(setting: String, suggestion: String) throws {
     let result = try workspace.run("cluster.server.healing.\(setting)")

@@ -274,11 +274,12 @@ struct SettleTests {
   @Test(
     "An interrupted action completes after the heal; one that cannot complete is not a server bug", .slow,
     arguments: [("redis-cli acl setuser default +get", Int32(0)), ("exit 1", 2)])
-  func interruptedAction(lastStep: String, status: Int32) throws {
-    let steps = "[{run: {command: redis-cli acl setuser default -get}}, {wait: 1s}, {run: {command: \(lastStep)}}]"
+  func interruptedAction(lastCommand: String, status: Int32) throws {
+    let actions =
+      "[{run: {command: redis-cli acl setuser default -get}}, {wait: 1s}, {run: {command: \(lastCommand)}}]"
     let workspace = try Workspace(
       Self.cluster(), Self.workload,
-      "faults: [{at: 3s, for: 2s, steps: {nodes: n1, do: \(steps)}}, {at: 3500ms, for: 3s, pause: n1}]")
+      "faults: [{at: 3s, for: 2s, procedure: {nodes: n1, do: \(actions)}}, {at: 3500ms, for: 3s, pause: n1}]")
     expect(try workspace.run(), exits: status)
     #expect(try !workspace.log("resumes").isEmpty)
   }

@@ -12,7 +12,7 @@ extension HostileInput {
     .init(
       "a fault that does nothing",
       section("faults: [{at: 1s}]\n"),
-      "5:10: faults has none of crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, steps, forget, block, cut, lose_request, lose_response, dns, new_address, burst, revoke, rotate_root, renew, entry or impersonate; expected one"
+      "5:10: faults has none of crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, procedure, forget, block, cut, lose_request, lose_response, dns, new_address, burst, revoke, rotate_root, renew, entry or impersonate; expected one"
     ),
     .init(
       "a fault that does two things",

@@ -326,7 +326,7 @@ extension HostileInput {
     .init(
       "healing of a kind that there is not",
       crashing("{heals: {kinds: [crsh], within: 2s}}"),
-      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, steps, forget, block, cut, lose_request, lose_response, dns, new_address, burst, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
+      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, procedure, forget, block, cut, lose_request, lose_response, dns, new_address, burst, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
     ),
     .init(
       "healing of a kind twice",

@@ -170,7 +170,7 @@ struct IsolationTests {
       ),
       (
         "[[:cas :x 1]]",
-        "h:2:1: found [cas, x, 1] in a transaction; expected a list of steps such as [r, x, [1, 2]], [append, x, 3] or [w, x, 3]"
+        "h:2:1: found [cas, x, 1] in a transaction; expected a list of micro-operations such as [r, x, [1, 2]], [append, x, 3] or [w, x, 3]"
       ),
       ("[[:r :x [1 2", "h:2:27: this list is unterminated; expected ']'"),
     ])

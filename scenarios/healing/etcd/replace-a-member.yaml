@@ -10,7 +10,7 @@ cluster.server.healing:
   incarnation: process_start_time_seconds
   sensors:
     sync_time: {mean: etcd_disk_wal_fsync_duration_seconds}
-  steps:
+  actions:
     transfer_leadership:
       - http: POST http://${leader}:2379/v3/maintenance/transfer-leadership {"targetID":"${node.id}"}
     add_learner:

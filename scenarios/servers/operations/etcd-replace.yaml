@@ -22,7 +22,7 @@ workload: {type: register, clients: 3, think: 50ms}
 faults:
   - at: 2s
     for: 12s
-    steps:
+    procedure:
       nodes: random
       do:
         - retire

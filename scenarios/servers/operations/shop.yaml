@@ -41,7 +41,7 @@ faults:
   - {at: 2s, upgrade: {nodes: app}}
   - {at: 4s, signal: {nodes: proxy, name: USR2}}
   - at: 6s
-    steps:
+    procedure:
       nodes: db
       do:
         - stop: {signal: INT}

@@ -10,7 +10,7 @@ heal_at: 1350972182ns
 cluster.server.command: mariadbd --defaults-file=/data/my.cnf --log-bin --sync-binlog=1
 network: {latency: 30500ns..610us}
 disks: {sync: 197500ns..790us}
-workload: {type: list-append, clients: 16, steps: 1, rate: 200/s, stop: 1273323853ns, final_reads: 2577648329ns}
+workload: {type: list-append, clients: 16, max_txn_length: 1, rate: 200/s, stop: 1273323853ns, final_reads: 2577648329ns}
 faults:
   - {at: 1008442502ns, for: 340ms, slow: {nodes: n1, each: 2400us}}
   - {at: 1273323853ns, for: 3500us, power: n1, keeps: nothing}

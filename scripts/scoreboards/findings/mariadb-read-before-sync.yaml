@@ -6,7 +6,7 @@ expected_verdict: {violation: strict_serializable, message: incompatible-order}
 duration: 3s
 cluster.server.setup: mariadb-install-db --defaults-file=/data/my.cnf --auth-root-authentication-method=normal
 cluster.server.reuse_setup: true
-workload: {type: list-append, clients: 16, steps: 1, rate: 200/s, timeout: 1s, stop: 2s}
+workload: {type: list-append, clients: 16, max_txn_length: 1, rate: 200/s, timeout: 1s, stop: 2s}
 faults:
   - {at: 500ms, for: 300ms, disk: {nodes: n1, sync: 300ms}}
   - {at: 790ms, for: 30ms, power: n1, keeps: nothing}

@@ -26,7 +26,7 @@ workload: {type: register, clients: 3, keys: 20, think: 100ms, start: 500ms, mix
 hunt:
   actions:
     - run: {nodes: leader, command: [/scenario/bin/request, TRANSFER]}
-    - steps:
+    - procedure:
         nodes: random
         do:
           - run: {nodes: others, command: [/scenario/bin/request, REMOVE, '${node.ip}']}

@@ -17,13 +17,13 @@ workload: {type: register, clients: 4, keys: 8, think: 100ms, start: 1s, timeout
 hunt:
   actions:
     - run: {nodes: leader, command: bash /scenario/admin.sh transfer}
-    - steps:
+    - procedure:
         nodes: random
         do:
           - run: {nodes: others, retry: true, command: 'bash /scenario/admin.sh standby ${node}'}
           - wait: 500ms
           - run: {nodes: others, retry: true, command: 'bash /scenario/admin.sh voter ${node}'}
-    - steps:
+    - procedure:
         nodes: random
         do:
           - run: {nodes: others, retry: true, command: 'bash /scenario/admin.sh remove ${node}'}

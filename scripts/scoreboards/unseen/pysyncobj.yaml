@@ -28,7 +28,7 @@ hunt:
   without: [power]
   actions:
     - run: {nodes: random, command: 'NODES=${name} bash /scenario/admin.sh compact'}
-    - steps:
+    - procedure:
         nodes: random
         do:
           - run: {nodes: others, command: 'bash /scenario/admin.sh remove ${node} || true'}

@@ -41,7 +41,7 @@ hunt:
     - run: {nodes: random, command: redis-cli cluster failover}
     - run: {nodes: random, command: redis-cli cluster failover force}
     - run: {nodes: random, command: redis-cli cluster failover takeover}
-    - steps: {nodes: random, do: [run: {retry: true, command: sh /scenario/reshard.sh}]}
+    - procedure: {nodes: random, do: [run: {retry: true, command: sh /scenario/reshard.sh}]}
     - upgrade: {nodes: random, variant: new}
 settle: {within: 30s}
 expect: [safety, eventually: {command: python3 -S /scenario/redis_cluster.py check, within: 30s}]

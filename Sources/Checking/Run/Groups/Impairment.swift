@@ -271,7 +271,7 @@ extension FaultAction {
     return fault is Wipe || fault is Damage || !host.disk.lost.isZero || !host.disk.misdirected.isZero
   }
 
-  var runsCommands: Bool { kind == "run" || kind == "steps" }
+  var runsCommands: Bool { kind == "run" || kind == "procedure" }
 }
 
 extension Scenario {

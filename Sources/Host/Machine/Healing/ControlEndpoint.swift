@@ -26,7 +26,7 @@ final class ControlEndpoint: HostTask {
     let path = exchange.path
     guard exchange.method == "POST", path.count > 1,
       let node = host.cluster.names.prefix(host.cluster.nodes).firstIndex(of: path[0]),
-      let kind = OperatorStep.Kind(rawValue: path[1]), [.start, .stop, .wipe].contains(kind),
+      let kind = OperatorAction.Kind(rawValue: path[1]), [.start, .stop, .wipe].contains(kind),
       path.count == 2 || path.count == 3 && kind == .start && host.lifecycle.control.variantNames.contains(path[2])
     else {
       let expected = "expected POST /NODE/start, /NODE/start/VARIANT, /NODE/stop or /NODE/wipe"
@@ -35,8 +35,8 @@ final class ControlEndpoint: HostTask {
       return exchange.respond(.notFound, expected)
     }
     host.note("the manager requests: \(kind.rawValue) \(path[0])")
-    let step = OperatorStep(kind: kind, variantName: path.dropFirst(2).first)
-    pending.append((exchange, NodeOrder(step, to: node, from: host)))
+    let action = OperatorAction(kind: kind, variantName: path.dropFirst(2).first)
+    pending.append((exchange, NodeOrder(action, to: node, from: host)))
   }
 
   func end(on host: MachineHost) {

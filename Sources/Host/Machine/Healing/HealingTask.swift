@@ -8,7 +8,7 @@ import FaultlineProcesses
 final class HealingTask: HostTask {
   private struct RunningStep {
     let title: String
-    let sequence: StepSequence
+    let sequence: ActionSequence
     /// The decision that ends with this step; nil if the loop waits to see the step's effect.
     let completes: HealingDecision?
   }
@@ -123,14 +123,14 @@ final class HealingTask: HostTask {
 
   private func begin(_ next: HealingStep, on host: MachineHost) {
     let (name, node) = next.nameAndNode
-    guard step == nil, let steps = run.settings.steps(named: name) else {
+    guard step == nil, let actions = run.settings.actions(named: name) else {
       return healer.finished(.failed, at: host.clock)
     }
     let title = "\(name) \(host.cluster.names[node.index])"
     let deadline = host.clock + run.settings.healer.loop.actionLimit
     let completes: HealingDecision? = if case .run = next { healer.currentDecision } else { nil }
     step = RunningStep(
-      title: title, sequence: StepSequence(steps, for: node.index, known, until: deadline, on: host),
+      title: title, sequence: ActionSequence(actions, for: node.index, known, until: deadline, on: host),
       completes: completes)
     log("began \(title)", on: host)
   }

@@ -13,7 +13,7 @@ final class MemberSensors {
   private var query: MembershipQuery?
   private var scrape: HTTPCall?
   private var ping: NodeOrder?
-  private var checks: [(sensor: String, steps: StepSequence)] = []
+  private var checks: [(sensor: String, actions: ActionSequence)] = []
   private var failingSince: [String: Instant] = [:]
   /// The scrapes of the counting window, oldest first.
   private var scrapes: [(at: Instant, values: Values)] = []
@@ -37,8 +37,8 @@ final class MemberSensors {
       HTTPCall($0, ["node": host.cluster.names[node]], until: deadline, on: host)
     }
     for (name, source) in run.settings.sensors.sorted(by: { $0.key < $1.key }) {
-      guard member.isVoter, let steps = source.check else { continue }
-      checks.append((name, StepSequence(steps, for: node, known, until: deadline, on: host)))
+      guard member.isVoter, let actions = source.check else { continue }
+      checks.append((name, ActionSequence(actions, for: node, known, until: deadline, on: host)))
     }
   }
 
@@ -52,8 +52,8 @@ final class MemberSensors {
       scrape = nil
       take(scrape: result, at: host.clock)
     }
-    checks = checks.filter { name, steps in
-      guard let outcome = steps.poll(on: host) else { return true }
+    checks = checks.filter { name, actions in
+      guard let outcome = actions.poll(on: host) else { return true }
       failingSince[name] = outcome == .done ? nil : failingSince[name] ?? host.clock
       run.record(outcome, of: HealingRun.subject(ofCheck: name))
       return false
@@ -64,7 +64,7 @@ final class MemberSensors {
   func close(on host: MachineHost) {
     query.take()?.close(on: host)
     scrape.take()?.close(on: host)
-    for check in exchange(&checks, with: []) { check.steps.cancel() }
+    for check in exchange(&checks, with: []) { check.actions.cancel() }
   }
 
   private func take(scrape result: Result<[UInt8], HTTPCall.Failure>, at now: Instant) {

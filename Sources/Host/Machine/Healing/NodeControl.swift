@@ -1,7 +1,7 @@
 import FaultlineEngine
 import FaultlinePrimitives
 
-/// An operator step that a manager has ordered. It runs as a task of the target node.
+/// An operator action that a manager has ordered. It runs as a task of the target node.
 final class NodeOrder: HostTask {
   enum Outcome: Equatable {
     case done
@@ -10,8 +10,8 @@ final class NodeOrder: HostTask {
 
   private static let requestTimeout = Nanoseconds.seconds(5)
 
-  /// The step; nil if the order only tests whether the node is available.
-  fileprivate let step: OperatorStep?
+  /// The action; nil if the order only tests whether the node is available.
+  fileprivate let action: OperatorAction?
   fileprivate let sender: Int
   fileprivate let target: Int
   /// The outcome as the sender knows it; nil while the order is in progress.
@@ -25,8 +25,8 @@ final class NodeOrder: HostTask {
   private var call: HTTPCall?
 
   /// Sends an order. `values` defines additional placeholders.
-  init(_ step: OperatorStep?, _ values: [String: String] = [:], to target: Int, from host: MachineHost) {
-    self.step = step
+  init(_ action: OperatorAction?, _ values: [String: String] = [:], to target: Int, from host: MachineHost) {
+    self.action = action
     self.values = values
     self.target = target
     sender = host.index
@@ -34,7 +34,7 @@ final class NodeOrder: HostTask {
   }
 
   func advance(on host: MachineHost) throws -> Bool {
-    if let step, !isCanceled, outcomeOnTarget == nil { outcomeOnTarget = try perform(step, on: host) }
+    if let action, !isCanceled, outcomeOnTarget == nil { outcomeOnTarget = try perform(action, on: host) }
     guard isCanceled || outcomeOnTarget != nil else { return true }
     end(on: host)
     return false
@@ -46,28 +46,28 @@ final class NodeOrder: HostTask {
     outcomeOnTarget = outcomeOnTarget ?? .failed("\(host.name) went down")
   }
 
-  private func perform(_ step: OperatorStep, on host: MachineHost) throws -> Outcome? {
+  private func perform(_ action: OperatorAction, on host: MachineHost) throws -> Outcome? {
     let isNew = deadline == .zero
-    switch step.kind {
+    switch action.kind {
     case .run:
-      command = command ?? RepeatingCommand(step, values)
+      command = command ?? RepeatingCommand(action, values)
       let result = try command?.advance(on: host)
       deadline = command?.deadline ?? .never
-      guard let result, result.failure == nil || !step.retries else { return nil }
+      guard let result, result.failure == nil || !action.retries else { return nil }
       return result.failure.map { .failed($0.description) } ?? .done
     case .http:
       if isNew { deadline = host.clock + Self.requestTimeout }
-      call = call ?? HTTPCall(step.request, values, until: deadline, on: host)
+      call = call ?? HTTPCall(action.request, values, until: deadline, on: host)
       guard let result = call?.poll(on: host) else { return nil }
       if case .failure(let failure) = result { return .failed(failure.reason) } else { return .done }
     case .wait:
-      if isNew { deadline = host.clock + step.time }
+      if isNew { deadline = host.clock + action.time }
       return deadline <= host.clock ? .done : nil
     case .stop:
       guard host.role is ServerNode else { return .failed("\(host.name) has no server") }
       if isNew {
         deadline = .never
-        host.orders.orderStop(step.stop)
+        host.orders.orderStop(action.stop)
         host.wake()
       }
       return host.service == .stopped ? .done : nil
@@ -75,8 +75,8 @@ final class NodeOrder: HostTask {
       guard host.service == .stopped else { return .failed("the server of \(host.name) must be stopped first") }
       host.wipe()
       return .done
-    case .signal, .files: return host.apply(step, values).map(Outcome.failed) ?? .done
-    case .start, .retire: preconditionFailure("the simulation must handle these steps itself")
+    case .signal, .files: return host.apply(action, values).map(Outcome.failed) ?? .done
+    case .start, .retire: preconditionFailure("the simulation must handle these actions itself")
     }
   }
 }
@@ -108,16 +108,16 @@ final class NodeControl {
     -> NodeOrder.Outcome?
   {
     order.isDelivered = true
-    guard let step = order.step else { return .done }
-    if step.kind == .start {
+    guard let action = order.action else { return .done }
+    if action.kind == .start {
       guard target.faults.isAbsent || target.orders.stop != nil else { return .done }
       // `${peers}` must reflect a membership change that the manager has just made.
       target.orders.orderStart(after: target.lifecycle.membership.map { $0.settings.interval * 3 / 2 })
-      simulation.startServer(of: order.target, variant: step.variantName.flatMap(variantNames.firstIndex))
+      simulation.startServer(of: order.target, variant: action.variantName.flatMap(variantNames.firstIndex))
       return .done
     }
     guard !target.faults.isAbsent else {
-      return [.stop, .wipe].contains(step.kind) ? .done : .failed("\(target.name) is absent")
+      return [.stop, .wipe].contains(action.kind) ? .done : .failed("\(target.name) is absent")
     }
     target.add(order)
     // If the server has exited by itself, this also ends its restart delay.
@@ -126,19 +126,20 @@ final class NodeControl {
   }
 }
 
-/// Orders the steps of a list one after another, until one fails or the deadline passes.
-final class StepSequence {
+/// Orders the actions of a list one after another, until one fails or the deadline passes.
+final class ActionSequence {
   let deadline: Instant
-  private var steps: ArraySlice<OperatorStep>
+  private var actions: ArraySlice<OperatorAction>
   private let node: Int
   private let leader: Int
   private let values: [String: String]
   private var order: NodeOrder?
 
   init(
-    _ steps: [OperatorStep], for node: Int, _ known: KnownMembership, until deadline: Instant, on host: MachineHost
+    _ actions: [OperatorAction], for node: Int, _ known: KnownMembership, until deadline: Instant,
+    on host: MachineHost
   ) {
-    self.steps = steps[...]
+    self.actions = actions[...]
     self.node = node
     self.deadline = deadline
     leader = known.leader ?? known.members.first { $0.node != node }?.node ?? node
@@ -149,24 +150,24 @@ final class StepSequence {
     ]
   }
 
-  /// Returns the outcome; nil while a step is in progress.
+  /// Returns the outcome; nil while an action is in progress.
   func poll(on host: MachineHost) -> NodeOrder.Outcome? {
     if case .failed? = order?.outcome { return order?.outcome }
     let isIdle = order == nil || order?.outcome == .done
-    if isIdle, steps.isEmpty { return .done }
+    if isIdle, actions.isEmpty { return .done }
     guard host.clock < deadline else {
       cancel()
-      return .failed("the steps did not end in time")
+      return .failed("the actions did not end in time")
     }
-    guard isIdle, let step = steps.popFirst() else { return nil }
+    guard isIdle, let action = actions.popFirst() else { return nil }
     let target =
-      switch step.target {
-      case _ where step.kind == .http || step.kind == .wait: host.index
+      switch action.target {
+      case _ where action.kind == .http || action.kind == .wait: host.index
       case .manager: host.index
       case .leader: leader
       case .node: node
       }
-    order = NodeOrder(step, values, to: target, from: host)
+    order = NodeOrder(action, values, to: target, from: host)
     return nil
   }
 

@@ -5,14 +5,14 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// Maps the sensors and steps of a `ClusterHealer` to the interfaces of real servers.
+/// Maps the sensors and actions of a `ClusterHealer` to the interfaces of real servers.
 struct ServerHealingSettings: Hashable, Sendable {
   /// The source of a sensor's values. Exactly one of the first four properties is set.
   struct Source: Hashable, Sendable {
     var metric: MetricSelector?
     var mean: MetricSelector?
     var increase: MetricSelector?
-    var check: [OperatorStep]?
+    var check: [OperatorAction]?
     var cause: String?
   }
 
@@ -20,7 +20,7 @@ struct ServerHealingSettings: Hashable, Sendable {
   private static let derived: [FaultlineControlLoop.Metric] = [
     .silence, .lag, .slowness, .isolation, .restarts, .missingVoters, .quorumLoss,
   ]
-  private static let stepNames = [
+  private static let actionNames = [
     "transfer_leadership", "add_learner", "promote", "remove", "restart", "rebuild", "renew_identity",
   ]
 
@@ -30,8 +30,8 @@ struct ServerHealingSettings: Hashable, Sendable {
   var metricsRequest: HTTPRequest?
   var incarnation: MetricSelector?
   var sensors: [String: Source] = [:]
-  var steps: [String: [OperatorStep]] = [:]
-  var customSteps: [String: [OperatorStep]] = [:]
+  var actions: [String: [OperatorAction]] = [:]
+  var customActions: [String: [OperatorAction]] = [:]
 
   /// The metrics that the sensors and the incarnation need.
   var selectors: [MetricSelector] {
@@ -41,18 +41,18 @@ struct ServerHealingSettings: Hashable, Sendable {
     return (ofSensors + [incarnation]).compactMap(\.self)
   }
 
-  /// The remediations whose steps are all mapped.
+  /// The remediations whose actions are all mapped.
   var mappedRemedies: RemedySet {
     let composite: [Remedy: [String]] = [
       .addVoter: ["add_learner", "promote"], .replace: ["add_learner", "promote", "remove"],
     ]
     return healer.loop.system.remedies.reduce(into: []) { mapped, remedy in
       let names = composite[remedy] ?? [remedy.word]
-      if names.allSatisfy({ steps(named: $0) != nil }) { mapped.insert(RemedySet(remedy)) }
+      if names.allSatisfy({ actions(named: $0) != nil }) { mapped.insert(RemedySet(remedy)) }
     }
   }
 
-  func steps(named name: String) -> [OperatorStep]? { steps[name] ?? customSteps[name] }
+  func actions(named name: String) -> [OperatorAction]? { actions[name] ?? customActions[name] }
 
   // MARK: Declarations
 
@@ -68,9 +68,9 @@ struct ServerHealingSettings: Hashable, Sendable {
     }
   }
 
-  private mutating func declare(remediations: [String: [OperatorStep]]) {
-    customSteps = remediations
-    // The loop cannot know what the steps do, so it assumes that they take the node out of service.
+  private mutating func declare(remediations: [String: [OperatorAction]]) {
+    customActions = remediations
+    // The loop cannot know what the actions do, so it assumes that they take the node out of service.
     healer.loop.system.remedies += zip(ManagedSystem.scenarioIdentifiers, remediations.keys.sorted()).map {
       Remedy($0, StaticText(keeping: $1), .disruptive)
     }
@@ -79,15 +79,15 @@ struct ServerHealingSettings: Hashable, Sendable {
   // MARK: Keys
 
   static func keys(_ nodes: [String]) -> Section<Self> {
-    let list = OperatorStep.list(.healing(nodes))
+    let list = OperatorAction.list(.healing(nodes))
     let source = Source.keys(list)
-    let steps = list.byName { name, _, field throws(ScenarioError) in
-      guard !stepNames.contains(name) else { return }
+    let actions = list.byName { name, _, field throws(ScenarioError) in
+      guard !actionNames.contains(name) else { return }
       throw field.keyError(
-        "unknown step; expected \(alternatives(stepNames))" + suggestion(for: name, among: stepNames))
+        "unknown action; expected \(alternatives(actionNames))" + suggestion(for: name, among: actionNames))
     }
-    let customSteps = list.byName { name, _, field throws(ScenarioError) in
-      guard (stepNames + ManagedSystem.cluster.remedies.map(\.word)).contains(name) else { return }
+    let customActions = list.byName { name, _, field throws(ScenarioError) in
+      guard (actionNames + ManagedSystem.cluster.remedies.map(\.word)).contains(name) else { return }
       throw field.keyError("this name is built in; expected a new name")
     }
     let node = Format.text.checked { _, field throws(ScenarioError) in _ = try field.word(of: nodes) }
@@ -105,11 +105,12 @@ struct ServerHealingSettings: Hashable, Sendable {
         get: { $0.sensors }, set: { $0.declare(sensors: $1) }
       ).listing(source).otherwise("none")
       Key(
-        "steps", \.steps, steps, "The operator steps that carry out \(alternatives(stepNames.map { "`\($0)`" }))."
+        "actions", \.actions, actions,
+        "The operator actions that carry out \(alternatives(actionNames.map { "`\($0)`" }))."
       ).otherwise("none")
       Key(
-        "custom_remediations", customSteps, "The operator steps of additional remediations, by name.",
-        get: { $0.customSteps }, set: { $0.declare(remediations: $1) }
+        "custom_remediations", customActions, "The operator actions of additional remediations, by name.",
+        get: { $0.customActions }, set: { $0.declare(remediations: $1) }
       ).otherwise("none")
       Key(
         "remove_first", \.healer.removesFirst, .flag,
@@ -136,14 +137,16 @@ struct ServerHealingSettings: Hashable, Sendable {
 }
 
 extension ServerHealingSettings.Source {
-  fileprivate static func keys(_ steps: Format<[OperatorStep]>) -> Section<Self> {
+  fileprivate static func keys(_ actions: Format<[OperatorAction]>) -> Section<Self> {
     Section("The source of a sensor's values.", Self()) {
       Key("metric", \.metric, MetricSelector.format, "A gauge. The value is the sum of the matching series.")
       Key(
         "mean", \.mean, MetricSelector.format,
         "A histogram or summary. The value is the mean of its latest observations.")
       Key("increase", \.increase, MetricSelector.format, "A counter. The value is its increase in the last minute.")
-      Key("check", \.check, steps, "A health check, as steps. The value is the time for which it has been failing.")
+      Key(
+        "check", \.check, actions,
+        "A health check, as operator actions. The value is the time for which it has been failing.")
       Key(
         "cause", \.cause, .text.checked(checkName), "For a new sensor, the built-in or new cause that it indicates."
       )

@@ -63,6 +63,6 @@ extension ServerSettings: PolicySettings {
     if let variant = field.inner("start")?.inner("variant") {
       _ = try variant.word(of: [Scenario.baseVariant] + variantNames)
     }
-    for inner in field.entries?.map(\.field) ?? (try? field.list("steps")) ?? [] { try checkVariants(in: inner) }
+    for inner in field.entries?.map(\.field) ?? (try? field.list("actions")) ?? [] { try checkVariants(in: inner) }
   }
 }

@@ -163,20 +163,20 @@ extension OptimisticStore {
     return result
   }
 
-  private mutating func performTransaction(_ steps: [Value], hasLists: Bool) throws -> Value {
+  private mutating func performTransaction(_ microOperations: [Value], hasLists: Bool) throws -> Value {
     try transaction { transaction in
       var results: [Value] = []
-      for var step in steps.map(\.elements) {
-        let key = step[1].description
-        switch step[0].description {
-        case "r" where hasLists: step[2] = .list(try parseList(transaction.get(key)))
-        case "r": step[2] = try parseValue(transaction.get(key))
-        case "w": transaction.put(key, step[2].description)
+      for var part in microOperations.map(\.elements) {
+        let key = part[1].description
+        switch part[0].description {
+        case "r" where hasLists: part[2] = .list(try parseList(transaction.get(key)))
+        case "r": part[2] = try parseValue(transaction.get(key))
+        case "w": transaction.put(key, part[2].description)
         default:
           let old = try parseList(transaction.get(key))
-          transaction.put(key, listText(old + [step[2]]))
+          transaction.put(key, listText(old + [part[2]]))
         }
-        results.append(.list(step))
+        results.append(.list(part))
       }
       return .list(results)
     }

@@ -42,9 +42,9 @@ final class RepeatingCommand {
     self.timeout = timeout
   }
 
-  /// Creates the command of a `run` step.
-  convenience init(_ step: OperatorStep, _ values: [String: String]) {
-    self.init(step.command, values, label: "run", pause: .milliseconds(500))
+  /// Creates the command of a `run` action.
+  convenience init(_ action: OperatorAction, _ values: [String: String]) {
+    self.init(action.command, values, label: "run", pause: .milliseconds(500))
   }
 
   func skipPause() { if process == nil { deadline = .zero } }
@@ -131,32 +131,32 @@ extension MachineHost {
     removeTasks(ofAction: order.number)
     lastError = nil
     wake()
-    guard let step = order.task as? OperatorStep else { return }
+    guard let action = order.task as? OperatorAction else { return }
     let subject = cluster.placeholders(of: order.subject.index)
     let values = ["node": subject["name"] ?? "", "node.ip": subject["ip"] ?? ""]
-    guard step.kind == .run else {
-      let failure = apply(step, values)
+    guard action.kind == .run else {
+      let failure = apply(action, values)
       return observer.notifications.append(.finished(order.number, failure: failure))
     }
-    let task = CommandTask(RepeatingCommand(step, values), action: order.number, retries: step.retries) {
+    let task = CommandTask(RepeatingCommand(action, values), action: order.number, retries: action.retries) {
       $0.observer.notifications.append(.finished(order.number, failure: $1))
     }
     add(task)
   }
 
-  /// Performs a `signal` or `files` step. Returns the reason if it fails.
-  func apply(_ step: OperatorStep, _ values: [String: String]) -> String? {
+  /// Performs a `signal` or `files` action. Returns the reason if it fails.
+  func apply(_ action: OperatorAction, _ values: [String: String]) -> String? {
     var failure: String?
-    switch step.kind {
+    switch action.kind {
     case .signal:
-      let isSent = (role as? ServerNode)?.signal(step.signal, to: step.process, on: self) ?? false
-      failure = isSent ? nil : "\(step.process.map { "no process \($0)" } ?? "no server") is running"
+      let isSent = (role as? ServerNode)?.signal(action.signal, to: action.process, on: self) ?? false
+      failure = isSent ? nil : "\(action.process.map { "no process \($0)" } ?? "no server") is running"
     case .files:
-      for (name, text) in step.files.sorted(by: { $0.key < $1.key }) {
+      for (name, text) in action.files.sorted(by: { $0.key < $1.key }) {
         note("an action writes \(name)")
         do { try disk?.create(name, expand(text, values)) } catch { failure = "\(error)" }
       }
-    default: preconditionFailure("the caller must handle the other steps itself")
+    default: preconditionFailure("the caller must handle the other actions itself")
     }
     return failure
   }

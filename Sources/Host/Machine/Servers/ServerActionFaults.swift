@@ -8,47 +8,47 @@ typealias ServerAction = Action & ServerFault
 
 extension ServerSettings {
   static let actions: [any Fault.Type] = [
-    SingleStep<Run>.self, SingleStep<Signal>.self, SingleStep<Stop>.self, SingleStep<Start>.self,
-    SingleStep<Retire>.self, SingleStep<Files>.self, Upgrade.self, Steps.self,
+    SingleAction<Run>.self, SingleAction<Signal>.self, SingleAction<Stop>.self, SingleAction<Start>.self,
+    SingleAction<Retire>.self, SingleAction<Files>.self, Upgrade.self, CustomProcedure.self,
   ]
 
   // Each fault kind needs its own type.
-  private enum Run: StepName { static let kind = OperatorStep.Kind.run }
-  private enum Signal: StepName { static let kind = OperatorStep.Kind.signal }
-  fileprivate enum Stop: StepName { static let kind = OperatorStep.Kind.stop }
-  private enum Start: StepName { static let kind = OperatorStep.Kind.start }
-  private enum Retire: StepName { static let kind = OperatorStep.Kind.retire }
-  private enum Files: StepName { static let kind = OperatorStep.Kind.files }
+  private enum Run: ActionName { static let kind = OperatorAction.Kind.run }
+  private enum Signal: ActionName { static let kind = OperatorAction.Kind.signal }
+  fileprivate enum Stop: ActionName { static let kind = OperatorAction.Kind.stop }
+  private enum Start: ActionName { static let kind = OperatorAction.Kind.start }
+  private enum Retire: ActionName { static let kind = OperatorAction.Kind.retire }
+  private enum Files: ActionName { static let kind = OperatorAction.Kind.files }
 }
 
-private protocol StepName: Sendable {
-  static var kind: OperatorStep.Kind { get }
+private protocol ActionName: Sendable {
+  static var kind: OperatorAction.Kind { get }
 }
 
-/// An action that performs one step on all selected hosts simultaneously.
-private struct SingleStep<Name: StepName>: ServerAction {
+/// A fault that performs one action on all selected hosts simultaneously.
+private struct SingleAction<Name: ActionName>: ServerAction {
   static var key: String { Name.kind.rawValue }
-  static var blank: Self { Self(step: OperatorStep(kind: Name.kind, hosts: .random)) }
-  var step: OperatorStep
+  static var blank: Self { Self(action: OperatorAction(kind: Name.kind, hosts: .random)) }
+  var action: OperatorAction
 
   var hosts: Selector {
-    get { step.hosts ?? .random }
-    set { step.hosts = newValue }
+    get { action.hosts ?? .random }
+    set { action.hosts = newValue }
   }
-  var instructions: [Instruction] { [Instruction(step.instruction, on: nil)] }
+  var instructions: [Instruction] { [Instruction(action.instruction, on: nil)] }
   var isRolling: Bool { false }
   var lasts: Bool { Name.kind == .stop }
-  var suspendsServers: Bool { step.kind == .signal && step.signal == .stop }
+  var suspendsServers: Bool { action.kind == .signal && action.signal == .stop }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    let section = OperatorStep.section(Name.kind, .fault(context, isAlone: true))
-    let format = OperatorStep.format(Name.kind, .fault(context, isAlone: true))
-    return [Key(key, \.step, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
+    let section = OperatorAction.section(Name.kind, .fault(context, isAlone: true))
+    let format = OperatorAction.format(Name.kind, .fault(context, isAlone: true))
+    return [Key(key, \.action, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
   }
 
   func name(_ hosts: Hosts) -> String {
-    let preposition = [.run: " on", .signal: " to", .files: " on"][step.kind] ?? ""
-    return "\(step.summary)\(preposition) \(hosts.name(self.hosts))"
+    let preposition = [.run: " on", .signal: " to", .files: " on"][action.kind] ?? ""
+    return "\(action.summary)\(preposition) \(hosts.name(self.hosts))"
   }
 }
 
@@ -56,8 +56,8 @@ private struct Upgrade: ServerAction {
   static let key = "upgrade"
   static let blank = Upgrade(hosts: .all)
   var hosts: Selector
-  var stop = OperatorStep(kind: .stop)
-  var start = OperatorStep(kind: .start)
+  var stop = OperatorAction(kind: .stop)
+  var start = OperatorAction(kind: .start)
 
   var instructions: [Instruction] { [stop, start].map { Instruction($0.instruction, on: nil) } }
   var isRolling: Bool { true }
@@ -66,8 +66,8 @@ private struct Upgrade: ServerAction {
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     settings("Restarts servers one at a time, waiting for each to become ready.") {
       Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
-      OperatorStep.variantKey(context).within(\Self.start)
-      OperatorStep.stopKeys().map { $0.within(\Self.stop) }
+      OperatorAction.variantKey(context).within(\Self.start)
+      OperatorAction.stopKeys().map { $0.within(\Self.stop) }
     }.map { $0.page("how-to/clusters.md#actions") }
   }
 
@@ -76,11 +76,11 @@ private struct Upgrade: ServerAction {
   }
 }
 
-private struct Steps: ServerAction {
-  static let key = "steps"
-  static let blank = Steps(hosts: .random)
+private struct CustomProcedure: ServerAction {
+  static let key = "procedure"
+  static let blank = CustomProcedure(hosts: .random)
   var hosts: Selector
-  var list: [OperatorStep] = []
+  var list: [OperatorAction] = []
 
   var instructions: [Instruction] { list.map { Instruction($0.instruction, on: $0.hosts) } }
   var isRolling: Bool { true }
@@ -90,9 +90,9 @@ private struct Steps: ServerAction {
     settings("Runs a sequence of actions on one node at a time. Each action waits for the previous one.") {
       Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
       Key(
-        "do", \.list, OperatorStep.list(.fault(context, isAlone: false)),
-        "The steps to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
-          + "A step without `nodes` applies to the current node."
+        "do", \.list, OperatorAction.list(.fault(context, isAlone: false)),
+        "The actions to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
+          + "An action without `nodes` applies to the current node."
       ).required
     }.map { $0.page("how-to/clusters.md#actions") }
   }
@@ -104,26 +104,26 @@ private struct Steps: ServerAction {
 
 // MARK: - Hunts
 
-extension OperatorStep {
+extension OperatorAction {
   /// Returns a graceful stop that takes at most `limit`, so that it ends within its fault.
-  fileprivate static func stop(_ hosts: Selector?, atMost limit: Nanoseconds) -> OperatorStep {
-    var step = OperatorStep(kind: .stop, hosts: hosts)
-    step.time = min(step.time, .milliseconds(max(1, limit.count / 1_000_000)))
-    return step
+  fileprivate static func stop(_ hosts: Selector?, atMost limit: Nanoseconds) -> OperatorAction {
+    var action = OperatorAction(kind: .stop, hosts: hosts)
+    action.time = min(action.time, .milliseconds(max(1, limit.count / 1_000_000)))
+    return action
   }
 }
 
-extension SingleStep: HuntedFault where Name == ServerSettings.Stop {
+extension SingleAction: HuntedFault where Name == ServerSettings.Stop {
   static func traits(in space: FaultSpace) -> HuntTraits? {
     space.tracksMajority ? nil : HuntTraits(weight: space.isSingleNode ? 2 : 1, resembles: .crash)
   }
 
   static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource) -> [FaultAction] {
-    [FaultAction(Self(step: .stop(target, atMost: length * 3 / 4)))]
+    [FaultAction(Self(action: .stop(target, atMost: length * 3 / 4)))]
   }
 
   static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
-    let stop = FaultAction(Self(step: .stop(target.nodeSelector, atMost: length * 3 / 4)))
+    let stop = FaultAction(Self(action: .stop(target.nodeSelector, atMost: length * 3 / 4)))
     return [Experiment("SIGTERM", target.testsRecovery ? .common : .uncommon, stop)]
   }
 }
@@ -133,7 +133,7 @@ extension Upgrade: DependencyFault {
 
   static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
     guard target.replicas.count > 1 else { return [] }
-    let stop = OperatorStep.stop(nil, atMost: length / Int64(2 * target.replicas.count))
+    let stop = OperatorAction.stop(nil, atMost: length / Int64(2 * target.replicas.count))
     let upgrade = Upgrade(hosts: .hosts(target.replicas), stop: stop)
     return [Experiment("rolling deployment", .uncommon, FaultAction(upgrade))]
   }

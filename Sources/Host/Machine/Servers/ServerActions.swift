@@ -3,10 +3,10 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-/// One step of an operator action, as configured in a scenario. Each kind uses only some of the properties.
-struct OperatorStep: Hashable, Sendable {
+/// An operator action, as configured in a scenario. Each kind uses only some of the properties.
+struct OperatorAction: Hashable, Sendable {
   enum Kind: String, CaseIterable, Sendable { case run, signal, stop, start, retire, files, wait, http, wipe }
-  /// The node on which a control loop performs a step.
+  /// The node on which a control loop performs an action.
   enum Target: String, CaseIterable, Sendable { case node, leader, manager }
 
   enum Signal: String, CaseIterable, Sendable {
@@ -38,7 +38,7 @@ struct OperatorStep: Hashable, Sendable {
   var time = Nanoseconds.seconds(10)
   var variant: Int?
   var files: [String: String] = [:]
-  // A control loop's steps are parsed before the selectors and variants are known.
+  // A control loop's actions are parsed before the selectors and variants are known.
   var target = Target.node
   var variantName: String?
   var request = HTTPRequest()
@@ -57,7 +57,7 @@ struct OperatorStep: Hashable, Sendable {
   }
 }
 
-extension OperatorStep: AdministratorCommand {
+extension OperatorAction: AdministratorCommand {
   var summary: String {
     switch kind {
     case .run: "run “\(command.line.count > 60 ? command.line.prefix(59) + "…" : command.line[...])”"
@@ -72,15 +72,15 @@ extension OperatorStep: AdministratorCommand {
 
 // MARK: - Keys
 
-extension OperatorStep {
-  /// The place in a scenario where steps are written, which determines their kinds and keys.
+extension OperatorAction {
+  /// The place in a scenario where actions are written, which determines their kinds and keys.
   struct Scope: Sendable {
     let kinds: [Kind]
     let placeholders: Placeholders
-    let variant: Key<OperatorStep>
-    let nodes: @Sendable (Kind) -> Key<OperatorStep>
+    let variant: Key<OperatorAction>
+    let nodes: @Sendable (Kind) -> Key<OperatorAction>
 
-    /// Returns the scope of a fault. `isAlone` is false for the entries of a `steps` list, whose `nodes` are optional.
+    /// Returns the scope of a fault. `isAlone` is false for the entries of a `procedure`, whose `nodes` are optional.
     static func fault(_ context: FaultContext, isAlone: Bool) -> Scope {
       Scope(
         kinds: [.run, .signal, .stop, .start, .retire, .files, .wait],
@@ -89,7 +89,7 @@ extension OperatorStep {
       ) { kind in
         let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(
           context, unless: kind == .run)
-        let nodes = Key<OperatorStep>(
+        let nodes = Key<OperatorAction>(
           "nodes", \.hosts, selector,
           kind == .run ? "The nodes or clients that run the command." : "The nodes that the action applies to.")
         return isAlone ? nodes.required : nodes
@@ -101,7 +101,8 @@ extension OperatorStep {
         kinds: Kind.allCases.filter { $0 != .retire },
         placeholders: Placeholders(nodes: nodes, extraNames: ["node", "node.ip", "node.id", "leader"]),
         variant: Key("variant", \.variantName, .text, "The variant that the node switches to.")
-      ) { _ in Key("nodes", \.target, .word, "Where the step runs: on the `node`, the `leader` or the `manager`.") }
+      ) { _ in Key("nodes", \.target, .word, "Where the action runs: on the `node`, the `leader` or the `manager`.")
+      }
     }
   }
 
@@ -165,8 +166,8 @@ extension OperatorStep {
     return Section(explanation, Self(kind: kind)) { [scope.nodes(kind)] + keys }
   }
 
-  /// Returns the scenario file format for one step of an action. A step is written as a map, which can be shortened
-  /// to a node selector if the step has no other required key.
+  /// Returns the scenario file format for one action. It is written as a map, which can be shortened
+  /// to a node selector if the action has no other required key.
   static func format(_ kind: Kind, _ scope: Scope) -> Format<Self> {
     guard kind != .http else {
       let request = scope.placeholders.request
@@ -188,40 +189,41 @@ extension OperatorStep {
           field.entries?.allSatisfy({ ["random", "zone", "rack", "role", "select"].contains($0.key) }) != false,
           field.entries?.isEmpty != true
         else { return try section.read(field) }
-        var step = section.standard
-        try section.keys[0].read(field, &step)
-        return step
+        var action = section.standard
+        try section.keys[0].read(field, &action)
+        return action
       },
       write: section.format.write, schema: ["anyOf": [section.schema, section.keys[0].schema]])
   }
 
-  /// Returns the format of a step list, such as `[stop, {run: {command: restore}}, start]`.
+  /// Returns the format of a list of actions, such as `[stop, {run: {command: restore}}, start]`.
   static func list(_ scope: Scope) -> Format<[Self]> {
     let formats = scope.kinds.map { (name: $0.rawValue, format: format($0, scope)) }
     let names = formats.map(\.name)
     let words = ["stop", "start", "retire", "wipe"].filter(names.contains)
-    let maps = formats.map { ScenarioSchema.map("A step.", required: [$0.name], [($0.name, $0.format.schema)]) }
+    let maps = formats.map { ScenarioSchema.map("An action.", required: [$0.name], [($0.name, $0.format.schema)]) }
     return Format(
       read: { field throws(ScenarioError) in
-        let elements = try field.oneOrMore("a list of steps")
-        let steps = try elements.map { element throws(ScenarioError) in
+        let elements = try field.oneOrMore("a list of actions")
+        let actions = try elements.map { element throws(ScenarioError) in
           guard element.entries != nil else {
             return Self(kind: Kind(rawValue: try element.word(of: words)) ?? .stop)
           }
           let (name, inner) = try FieldReader(element.value, name: element.name, keys: names).exactlyOne(of: names)
           return try formats[names.firstIndex(of: name) ?? 0].format.read(inner)
         }
-        let stops = steps.filter { $0.kind == .stop }
+        let stops = actions.filter { $0.kind == .stop }
         guard stops.allSatisfy({ $0.stop == stops[0].stop }) else {
-          throw field.error("the steps stop servers in different ways; use the same `signal` and `within` in each")
+          throw field.error(
+            "the actions stop servers in different ways; use the same `signal` and `within` in each")
         }
-        return steps
+        return actions
       },
-      write: { steps in
+      write: { actions in
         Tree.list(
-          steps.map { step in
+          actions.map { action in
             Tree.map(
-              formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
+              formats.filter { $0.name == action.kind.rawValue }.map { ($0.name, $0.format.write(action)) })
           })
       },
       schema: ["type": "array", "items": ["anyOf": .list(maps + [["enum": .words(words)]])]])

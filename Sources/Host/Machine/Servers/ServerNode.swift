@@ -19,7 +19,7 @@ final class ServerNode: HostRole {
   private static let checkTimeout = Nanoseconds.seconds(5)
   private static let terminationGracePeriod = Nanoseconds.seconds(10)
   private static let termination = ServerStop(
-    signal: OperatorStep.Signal.terminate.number, within: terminationGracePeriod)
+    signal: OperatorAction.Signal.terminate.number, within: terminationGracePeriod)
 
   private let settings: ServerSettings.Program
   private var phase = Phase.new
@@ -381,7 +381,7 @@ final class ServerNode: HostRole {
   /// Sends a signal to a process. Returns false if the process is not running.
   ///
   /// - Parameter name: the name of an additional process, or nil for the server.
-  func signal(_ signal: OperatorStep.Signal, to name: String?, on host: MachineHost) -> Bool {
+  func signal(_ signal: OperatorAction.Signal, to name: String?, on host: MachineHost) -> Bool {
     guard phase == .running, let receiver = processes.first(where: { $0.name == name }) else { return false }
     if signal.requestsTermination { terminationRequests[name] = (signal.number, host.clock) }
     send(signal.number, to: receiver.process, on: host)

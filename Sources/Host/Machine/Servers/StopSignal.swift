@@ -11,7 +11,7 @@ struct StopSignal: Hashable, Sendable {
   /// The real-time signals, without the two that the C library reserves.
   private static let realTime: ClosedRange<Int32> = 34...64
 
-  static let terminate = StopSignal(number: OperatorStep.Signal.terminate.number)
+  static let terminate = StopSignal(number: OperatorAction.Signal.terminate.number)
 
   static let format = Format(
     read: { field throws(ScenarioError) in

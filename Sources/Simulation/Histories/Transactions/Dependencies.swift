@@ -88,16 +88,17 @@ struct Dependencies {
     var hasPredecessor = [Bool](repeating: false, count: history.versions.count)
     var remainingBudget = budget
     for writer in history.transactions.indices where history.transactions[writer].isCommitted {
-      let steps = history.steps[history.steps(of: writer)]
-      guard steps.contains(where: { $0.kind == .write }) else { continue }
-      for step in steps where step.kind == .write { written[Int(step.key)] = step.target }
-      let sources = Set(steps.filter { $0.kind == .read }.map { Int(history.committedWriter(of: $0.target)) })
+      let microOps = history.microOps[history.microOps(of: writer)]
+      guard microOps.contains(where: { $0.kind == .write }) else { continue }
+      for microOp in microOps where microOp.kind == .write { written[Int(microOp.key)] = microOp.target }
+      let sources = Set(microOps.filter { $0.kind == .read }.map { Int(history.committedWriter(of: $0.target)) })
       for source in sources.sorted() where source >= 0 && source != writer && remainingBudget > 0 {
-        remainingBudget -= history.steps(of: source).count
-        for step in history.steps[history.steps(of: source)] where step.kind == .write && isInstalled(step.target) {
-          let own = written[Int(step.key)]
+        remainingBudget -= history.microOps(of: source).count
+        for microOp in history.microOps[history.microOps(of: source)]
+        where microOp.kind == .write && isInstalled(microOp.target) {
+          let own = written[Int(microOp.key)]
           guard history.committedWriter(of: own) == writer else { continue }
-          add(own, after: step.target)
+          add(own, after: microOp.target)
           hasPredecessor[Int(own)] = true
         }
       }
@@ -114,14 +115,14 @@ struct Dependencies {
     var pairs = Numbering()
     var last: [(version: Int32, transaction: Int32)] = []
     for position in history.transactions.indices where history.transactions[position].isCommitted {
-      for step in history.steps[history.steps(of: position)]
-      where step.kind != .unknownRead && isInstalled(step.target) {
-        let pair = Int(pairs.number(of: Int64(step.key), in: sessions[position].session))
-        if pair == last.count { last.append((step.target, Int32(position))) }
-        if last[pair].version != step.target, last[pair].transaction != position {
-          add(step.target, after: last[pair].version, .process, by: (last[pair].transaction, Int32(position)))
+      for microOp in history.microOps[history.microOps(of: position)]
+      where microOp.kind != .unknownRead && isInstalled(microOp.target) {
+        let pair = Int(pairs.number(of: Int64(microOp.key), in: sessions[position].session))
+        if pair == last.count { last.append((microOp.target, Int32(position))) }
+        if last[pair].version != microOp.target, last[pair].transaction != position {
+          add(microOp.target, after: last[pair].version, .process, by: (last[pair].transaction, Int32(position)))
         }
-        last[pair] = (step.target, Int32(position))
+        last[pair] = (microOp.target, Int32(position))
       }
     }
   }
@@ -134,10 +135,10 @@ struct Dependencies {
     let transactions = history.transactions
     func end(_ version: Int32) -> Int64 { transactions[Int(users[Int(version)].firstToEnd)].end }
     func call(_ version: Int32) -> Int64 { transactions[Int(users[Int(version)].lastToBegin)].call }
-    history.forEachRead { reader, step in
-      guard isInstalled(step.target) else { return }
-      if transactions[Int(reader)].end < end(step.target) { users[Int(step.target)].firstToEnd = reader }
-      if transactions[Int(reader)].call > call(step.target) { users[Int(step.target)].lastToBegin = reader }
+    history.forEachRead { reader, microOp in
+      guard isInstalled(microOp.target) else { return }
+      if transactions[Int(reader)].end < end(microOp.target) { users[Int(microOp.target)].firstToEnd = reader }
+      if transactions[Int(reader)].call > call(microOp.target) { users[Int(microOp.target)].lastToBegin = reader }
     }
     let installed = (0..<Int32(users.count)).filter(isInstalled).sorted {
       (history.key(of: $0), call($0), $0) < (history.key(of: $1), call($1), $1)
@@ -191,8 +192,8 @@ struct Dependencies {
       guard node.child < 0, case let last = lastValid(index), last >= 0 else { continue }
       edges(history.committedWriter(of: last), .ww, last, toSuccessorsOf: Int(history.key(of: last)))
     }
-    history.forEachRead { reader, step in
-      let version = history.version(read: step.target)
+    history.forEachRead { reader, microOp in
+      let version = history.version(read: microOp.target)
       let writer = history.committedWriter(of: version)
       if writer >= 0, writer != reader {
         body(Dependency(from: writer, to: reader, kind: .wr, versions: (version, version)))
@@ -200,12 +201,12 @@ struct Dependencies {
       guard history.hasLists else {
         guard writer != reader else { return }
         return edges(
-          reader, .rw, version, toSuccessorsOf: version < 0 ? Int(step.key) : history.keys.count + Int(version))
+          reader, .rw, version, toSuccessorsOf: version < 0 ? Int(microOp.key) : history.keys.count + Int(version))
       }
       // Where the lists read from a key diverge, its version order is unknown.
-      let next = history.child(of: step.target, key: step.key)
+      let next = history.child(of: microOp.target, key: microOp.key)
       if next < 0 {
-        edges(reader, .rw, version, toSuccessorsOf: Int(step.key))
+        edges(reader, .rw, version, toSuccessorsOf: Int(microOp.key))
       } else if history.nodes[Int(next)].sibling < 0, isValid(next) {
         edge(reader, .rw, version, history.nodes[Int(next)].version)
       }

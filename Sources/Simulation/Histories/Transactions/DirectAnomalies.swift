@@ -111,25 +111,25 @@ struct DirectAnomalies {
   // MARK: Transactions
 
   private mutating func checkTransactions() {
-    // For each key, its first step in the current transaction.
-    var firstSteps = [Int](repeating: -1, count: history.keys.count)
+    // For each key, its first micro-op in the current transaction.
+    var firstMicroOps = [Int](repeating: -1, count: history.keys.count)
     var isWritten = [Bool](repeating: false, count: history.versions.count)
     // A transaction that read a state and then wrote its key: first for each key's absent state, then for every
     // other state.
     var updaters = [Int32](
-      repeating: -1, count: firstSteps.count + max(history.nodes.count, history.versions.count))
+      repeating: -1, count: firstMicroOps.count + max(history.nodes.count, history.versions.count))
     for position in history.transactions.indices where history.transactions[position].isCommitted {
       let transaction = Int32(position)
-      for index in history.steps(of: position) {
-        let step = history.steps[index]
-        let key = Int(step.key)
-        if step.previous < 0 { firstSteps[key] = index }
-        if step.kind == .read { check(read: step, by: transaction, isWritten) }
-        guard step.kind == .write else { continue }
-        isWritten[Int(step.target)] = true
-        let first = history.steps[firstSteps[key]]
+      for index in history.microOps(of: position) {
+        let microOp = history.microOps[index]
+        let key = Int(microOp.key)
+        if microOp.previous < 0 { firstMicroOps[key] = index }
+        if microOp.kind == .read { check(read: microOp, by: transaction, isWritten) }
+        guard microOp.kind == .write else { continue }
+        isWritten[Int(microOp.target)] = true
+        let first = history.microOps[firstMicroOps[key]]
         guard first.kind == .read else { continue }
-        let state = first.target < 0 ? key : firstSteps.count + Int(first.target)
+        let state = first.target < 0 ? key : firstMicroOps.count + Int(first.target)
         let other = updaters[state]
         updaters[state] = transaction
         guard other >= 0, other != transaction else { continue }
@@ -143,9 +143,9 @@ struct DirectAnomalies {
     }
   }
 
-  /// Checks one read step for anomalies. `isWritten` marks the versions that the reading transaction wrote before
-  /// this step.
-  private mutating func check(read: Transactions.Step, by reader: Int32, _ isWritten: [Bool]) {
+  /// Checks one read micro-op for anomalies. `isWritten` marks the versions that the reading transaction wrote before
+  /// this micro-op.
+  private mutating func check(read: Transactions.MicroOp, by reader: Int32, _ isWritten: [Bool]) {
     let version = history.version(read: read.target)
     let writer = history.committedWriter(of: version)
     if version >= 0, !history.hasLists { checkOrigin(of: version, readBy: reader) }
@@ -177,16 +177,16 @@ struct DirectAnomalies {
     }
   }
 
-  /// Returns the earlier step of the same transaction that a read contradicts, if any.
-  private func contradicted(by read: Transactions.Step) -> Transactions.Step? {
+  /// Returns the earlier micro-op of the same transaction that a read contradicts, if any.
+  private func contradicted(by read: Transactions.MicroOp) -> Transactions.MicroOp? {
     var target = read.target
     var previous = read.previous
     while previous >= 0 {
-      let step = history.steps[Int(previous)]
-      previous = step.previous
-      if step.kind == .read { return step.target == target ? nil : step }
-      guard step.kind == .write else { continue }
-      guard history.version(read: target) == step.target else { return step }
+      let microOp = history.microOps[Int(previous)]
+      previous = microOp.previous
+      if microOp.kind == .read { return microOp.target == target ? nil : microOp }
+      guard microOp.kind == .write else { continue }
+      guard history.version(read: target) == microOp.target else { return microOp }
       guard history.hasLists else { return nil }
       target = history.nodes[Int(target)].parent
     }

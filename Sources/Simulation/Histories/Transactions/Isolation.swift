@@ -45,7 +45,7 @@ package struct Isolation: Sendable {
     hasLists = history.hasLists
     hasInvocations = history.hasInvocations
     committed = history.transactions.count(where: \.isCommitted)
-    canFail = history.steps.contains { $0.kind == .read } && !history.versions.isEmpty
+    canFail = history.microOps.contains { $0.kind == .read } && !history.versions.isEmpty
     var isComplete = true
     let graph = DependencyGraph(history) { isComplete = dependencies.forEach($0) }.cyclicPart()
     isTruncated = !isComplete

@@ -15,7 +15,7 @@ extension Transactions {
       if let thread = event.fields.first(where: { $0.name == "thread" }) {
         record.process = .text("process \(thread.value) of \(record.process)")
       }
-      try assembly.add(record, hasSteps: false)
+      try assembly.add(record, hasMicroOps: false)
     }
     self = try assembly.finish()
   }
@@ -26,14 +26,14 @@ extension Transactions {
   package init(_ reader: HistoryReader, initial: Value = .null) throws(HistoryError) {
     var reader = reader
     var assembly = TransactionAssembly(reader.order, initial: initial)
-    // The end offset of the last value parsed as steps, which may belong to a nemesis event.
+    // The end offset of the last value parsed as micro-ops, which may belong to a nemesis event.
     var position = -1
     while let record = try reader.next(parseValue: { scanner throws(HistoryError) in
-      guard try assembly.readSteps(from: &scanner) else { return false }
+      guard try assembly.readMicroOps(from: &scanner) else { return false }
       position = scanner.position
       return true
     }) {
-      do { try assembly.add(record, hasSteps: position > record.position) } catch {
+      do { try assembly.add(record, hasMicroOps: position > record.position) } catch {
         throw reader.scanner.error(error.message, at: error.position)
       }
     }
@@ -44,7 +44,7 @@ extension Transactions {
 /// Assembles transactions from their records.
 private struct TransactionAssembly {
   private struct Invocation {
-    var steps = ParsedSteps()
+    var microOps = ParsedTransaction()
     var call: Int64 = 0
     var process = 0
     var number: UInt64 = 0
@@ -55,20 +55,20 @@ private struct TransactionAssembly {
 
   private var history = Transactions()
   private var pairing: Pairing
-  /// The steps of the current record.
-  private var steps = ParsedSteps()
+  /// The micro-ops of the current record.
+  private var microOps = ParsedTransaction()
   /// The pending transactions, plus free slots whose storage is reused.
   private var invocations: [Invocation] = []
   private var free: [Int] = []
   /// For each process, its last transaction that did not fail and the event index of that transaction's outcome.
   private var tails: [(transaction: Int32, ordinal: Int)] = []
-  /// The last step that accessed each key, and the last version written to it.
-  private var last: ContiguousArray<(step: Int32, version: Int32)> = []
+  /// The last micro-op that accessed each key, and the last version written to it.
+  private var last: ContiguousArray<(microOp: Int32, version: Int32)> = []
   /// The transactions that reported read results but whose outcome is unknown. Their reads are checked only if the
   /// transaction turns out to have committed.
-  private var uncertain: [(transaction: Int, steps: ParsedSteps)] = []
+  private var uncertain: [(transaction: Int, microOps: ParsedTransaction)] = []
   private var hasRegisters = false
-  private var recent = ParsedSteps.RecentLists()
+  private var recent = ParsedTransaction.RecentLists()
 
   private let initial: Int64
 
@@ -80,15 +80,15 @@ private struct TransactionAssembly {
     history.hasTimes = order == .run
   }
 
-  mutating func readSteps(from scanner: inout HistoryScanner) throws(HistoryError) -> Bool {
-    try steps.read(from: &scanner, &history.codes, recent)
+  mutating func readMicroOps(from scanner: inout HistoryScanner) throws(HistoryError) -> Bool {
+    try microOps.read(from: &scanner, &history.codes, recent)
   }
 
-  /// Adds a record to the history. `hasSteps` is true if `readSteps` already parsed the record's value.
-  mutating func add(_ record: borrowing HistoryRecord, hasSteps: Bool) throws(MalformedHistory) {
+  /// Adds a record to the history. `hasMicroOps` is true if `readMicroOps` already parsed the record's value.
+  mutating func add(_ record: borrowing HistoryRecord, hasMicroOps: Bool) throws(MalformedHistory) {
     let process = try pairing.advance(to: record)
-    let wrong = hasSteps ? nil : steps.set(to: record.value ?? .null, &history.codes)
-    if initial != ValueCodes.null { steps.erase(initial) }
+    let wrong = hasMicroOps ? nil : microOps.set(to: record.value ?? .null, &history.codes)
+    if initial != ValueCodes.null { microOps.erase(initial) }
     var isImplied = false
     let slot: Int
     if case .outcome = record.kind {
@@ -103,15 +103,15 @@ private struct TransactionAssembly {
       try pairing.open(record, by: process, as: slot)
       history.hasInvocations = true
     }
-    // An unsuccessful outcome need not repeat the steps.
+    // An unsuccessful outcome need not repeat the micro-ops.
     if let wrong, record.kind == .invoke || record.kind == .outcome(.ok) || isImplied {
       throw MalformedHistory(
-        "found \(wrong.brief) in a transaction; expected a list of steps such as [r, x, [1, 2]], [append, x, 3] or [w, x, 3]",
+        "found \(wrong.brief) in a transaction; expected a list of micro-operations such as [r, x, [1, 2]], [append, x, 3] or [w, x, 3]",
         at: record.position)
     }
-    guard case .outcome(let outcome) = record.kind else { return swap(&steps, &invocations[slot].steps) }
-    if outcome != .ok, !isImplied, wrong != nil || !steps.hasSameWrites(as: invocations[slot].steps) {
-      swap(&steps, &invocations[slot].steps)
+    guard case .outcome(let outcome) = record.kind else { return swap(&microOps, &invocations[slot].microOps) }
+    if outcome != .ok, !isImplied, wrong != nil || !microOps.hasSameWrites(as: invocations[slot].microOps) {
+      swap(&microOps, &invocations[slot].microOps)
     }
     if record.number == nil { invocations[slot].number = UInt64(clamping: record.event ?? Int64(record.ordinal)) }
     invocations[slot].position = record.position
@@ -133,17 +133,17 @@ private struct TransactionAssembly {
     return slot
   }
 
-  /// Completes the transaction in `slot` and adds it to the history with the current `steps`.
+  /// Completes the transaction in `slot` and adds it to the history with the current `microOps`.
   private mutating func end(_ slot: Int, _ outcome: OutcomeKind, ordinal: Int) throws(MalformedHistory) {
     let process = invocations[slot].process
     let position = invocations[slot].position
-    guard history.steps.count + steps.steps.count < 1 << 30, history.count < 1 << 29 else {
+    guard history.microOps.count + microOps.microOps.count < 1 << 30, history.count < 1 << 29 else {
       throw MalformedHistory("found more than 500 million transactions; expected fewer", at: position)
     }
     let index = Int32(history.count)
     var transaction = Transactions.Transaction(
       call: invocations[slot].call, end: outcome == .ok ? pairing.moment : .max, number: invocations[slot].number,
-      line: Int32(truncatingIfNeeded: invocations[slot].line), firstStep: Int32(history.steps.count),
+      line: Int32(truncatingIfNeeded: invocations[slot].line), firstMicroOp: Int32(history.microOps.count),
       process: Int32(process), outcome: outcome, isCommitted: outcome == .ok)
     while tails.count <= process { tails.append((-1, 0)) }
     if process > 0, outcome != .fail {
@@ -152,41 +152,44 @@ private struct TransactionAssembly {
     }
     history.transactions.append(transaction)
     free.append(slot)
-    for step in steps.steps { try add(step, to: index, at: position) }
+    for microOp in microOps.microOps { try add(microOp, to: index, at: position) }
     if outcome == .ok {
-      Self.recordReads(steps, of: Int(index), in: &history)
-      for (offset, step) in steps.steps.enumerated() where !step.text.isEmpty {
-        recent[step.key] = (step.key, step.text, history.steps[Int(transaction.firstStep) + offset].target)
+      Self.recordReads(microOps, of: Int(index), in: &history)
+      for (offset, microOp) in microOps.microOps.enumerated() where !microOp.text.isEmpty {
+        recent[microOp.key] = (
+          microOp.key, microOp.text, history.microOps[Int(transaction.firstMicroOp) + offset].target
+        )
       }
-    } else if outcome == .info, steps.steps.contains(where: \.hasResult) {
-      uncertain.append((Int(index), steps))
+    } else if outcome == .info, microOps.microOps.contains(where: \.hasResult) {
+      uncertain.append((Int(index), microOps))
     }
   }
 
   @inline(__always)
-  private mutating func add(_ step: ParsedSteps.Step, to transaction: Int32, at position: Int)
+  private mutating func add(_ microOp: ParsedTransaction.MicroOp, to transaction: Int32, at position: Int)
     throws(MalformedHistory)
   {
-    if step.kind == .append || step.list != nil {
+    if microOp.kind == .append || microOp.list != nil {
       history.hasLists = true
-    } else if step.kind == .write || step.value != ValueCodes.null {
+    } else if microOp.kind == .write || microOp.value != ValueCodes.null {
       hasRegisters = true
     }
     guard !history.hasLists || !hasRegisters else {
       throw MalformedHistory(
         "found both lists and single values; expected either appends and lists, or writes and values", at: position)
     }
-    let key = history.keys.number(of: step.key)
+    let key = history.keys.number(of: microOp.key)
     if key == last.count {
       last.append((-1, -1))
       history.roots.append(-1)
     }
-    let previous = exchange(&last[Int(key)].step, with: Int32(history.steps.count))
-    let isOwn = previous >= history.transactions[Int(transaction)].firstStep
-    let version = step.kind == .read ? -1 : try write(step.value, to: key, by: transaction, at: position)
-    history.steps.append(
+    let previous = exchange(&last[Int(key)].microOp, with: Int32(history.microOps.count))
+    let isOwn = previous >= history.transactions[Int(transaction)].firstMicroOp
+    let version = microOp.kind == .read ? -1 : try write(microOp.value, to: key, by: transaction, at: position)
+    history.microOps.append(
       .init(
-        key: key, target: version, previous: isOwn ? previous : -1, kind: step.kind == .read ? .unknownRead : .write
+        key: key, target: version, previous: isOwn ? previous : -1,
+        kind: microOp.kind == .read ? .unknownRead : .write
       ))
   }
 
@@ -212,25 +215,26 @@ private struct TransactionAssembly {
     return version
   }
 
-  private static func recordReads(_ written: borrowing ParsedSteps, of reader: Int, in history: inout Transactions)
-  {
-    let first = Int(history.transactions[reader].firstStep)
+  private static func recordReads(
+    _ written: borrowing ParsedTransaction, of reader: Int, in history: inout Transactions
+  ) {
+    let first = Int(history.transactions[reader].firstMicroOp)
     let isComplete = history.transactions[reader].outcome == .ok
-    for offset in written.steps.indices {
-      let step = written.steps[offset]
-      guard step.kind == .read, isComplete || step.hasResult else { continue }
-      let key = history.steps[first + offset].key
-      var target = step.known
-      if let list = step.list {
+    for offset in written.microOps.indices {
+      let microOp = written.microOps[offset]
+      guard microOp.kind == .read, isComplete || microOp.hasResult else { continue }
+      let key = history.microOps[first + offset].key
+      var target = microOp.known
+      if let list = microOp.list {
         for position in list {
           target = history.node(written.elements[position], after: target, key: key, reader: reader)
         }
-      } else if step.value != ValueCodes.null {
-        target = history.version(step.value, of: key)
+      } else if microOp.value != ValueCodes.null {
+        target = history.version(microOp.value, of: key)
         history.versions[Int(target)].node = 0
       }
-      history.steps[first + offset].target = target
-      history.steps[first + offset].kind = .read
+      history.microOps[first + offset].target = target
+      history.microOps[first + offset].kind = .read
     }
   }
 
@@ -238,7 +242,7 @@ private struct TransactionAssembly {
     for slot in Set(invocations.indices).subtracting(free).sorted(by: {
       invocations[$0].ordinal < invocations[$1].ordinal
     }) {
-      steps = invocations[slot].steps
+      microOps = invocations[slot].microOps
       try end(slot, .info, ordinal: .max)
     }
     history.processes = pairing.processes.values
@@ -246,21 +250,22 @@ private struct TransactionAssembly {
     var isGrowing = true
     while isGrowing {
       for transaction in unknown {
-        history.transactions[transaction].isCommitted = history.steps[history.steps(of: transaction)].contains {
+        history.transactions[transaction].isCommitted = history.microOps[history.microOps(of: transaction)].contains
+        {
           $0.kind == .write && history.versions[Int($0.target)].node >= 0
         }
       }
       unknown.removeAll { history.transactions[$0].isCommitted }
       let committed = uncertain.filter { history.transactions[$0.transaction].isCommitted }
       uncertain.removeAll { history.transactions[$0.transaction].isCommitted }
-      for (transaction, steps) in committed { Self.recordReads(steps, of: transaction, in: &history) }
+      for (transaction, microOps) in committed { Self.recordReads(microOps, of: transaction, in: &history) }
       isGrowing = !committed.isEmpty
     }
     return history
   }
 }
 
-extension ParsedSteps.Step {
+extension ParsedTransaction.MicroOp {
   fileprivate var hasResult: Bool { kind == .read && (list != nil || value != ValueCodes.null) }
 }
 

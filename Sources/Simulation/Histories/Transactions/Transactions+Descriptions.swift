@@ -16,12 +16,12 @@ extension Transactions {
   func describe(_ version: Int32) -> String { "\(value(version)) in \(name(ofKey: key(of: version)))" }
 
   /// Describes the result of a read, such as `key x = […, 2, 3]`.
-  func describe(read step: Step) -> String {
-    let key = name(ofKey: step.key)
-    guard step.kind == .read else { return key }
-    guard hasLists else { return "\(key) = \(step.target < 0 ? "nothing" : value(step.target))" }
+  func describe(read microOp: MicroOp) -> String {
+    let key = name(ofKey: microOp.key)
+    guard microOp.kind == .read else { return key }
+    guard hasLists else { return "\(key) = \(microOp.target < 0 ? "nothing" : value(microOp.target))" }
     var elements = [String]()
-    var node = step.target
+    var node = microOp.target
     while node >= 0, elements.count < 6 {
       elements.append(value(nodes[Int(node)].version))
       node = nodes[Int(node)].parent
@@ -29,16 +29,16 @@ extension Transactions {
     return "\(key) = [" + ((node < 0 ? [] : ["…"]) + elements.reversed()).joined(separator: ", ") + "]"
   }
 
-  /// Formats a transaction for a proof. A long transaction shows only the steps that access `keys`.
+  /// Formats a transaction for a proof. A long transaction shows only the micro-ops that access `keys`.
   private func line(_ index: Int32, keys: Set<Int32>) -> Proof.Line {
     let transaction = transactions[Int(index)]
-    let all = steps[steps(of: Int(index))]
+    let all = microOps[microOps(of: Int(index))]
     let shown = all.count <= 6 ? Array(all) : Array(all.filter { keys.isEmpty || keys.contains($0.key) }.prefix(12))
-    var phrases = shown.map { step in
-      if step.kind != .write { return "read \(self.describe(read: step))" }
-      return "\(hasLists ? "append" : "write") \(value(step.target)) to \(name(ofKey: step.key))"
+    var phrases = shown.map { microOp in
+      if microOp.kind != .write { return "read \(self.describe(read: microOp))" }
+      return "\(hasLists ? "append" : "write") \(value(microOp.target)) to \(name(ofKey: microOp.key))"
     }
-    if shown.count < all.count { phrases.append("and \(all.count - shown.count) other steps") }
+    if shown.count < all.count { phrases.append("and \(all.count - shown.count) other micro-operations") }
     let end = transaction.outcome == .ok ? transaction.end : nil
     var position =
       hasTimes
@@ -58,7 +58,7 @@ extension Transactions {
     var seen: Set<Int32> = [-1]
     let distinct = involved.filter { seen.insert($0).inserted }
     // Only the keys that the transactions share are relevant.
-    let used = distinct.map { Set(steps[steps(of: Int($0))].map(\.key)) }
+    let used = distinct.map { Set(microOps[microOps(of: Int($0))].map(\.key)) }
     let keys = keys.isEmpty && used.count > 1 ? used.dropFirst().reduce(used[0]) { $0.intersection($1) } : keys
     return Proof(name: anomaly.name, sentence: sentence, operations: distinct.map { line($0, keys: keys) })
   }

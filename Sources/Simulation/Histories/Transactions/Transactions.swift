@@ -15,7 +15,7 @@ package struct Transactions: Sendable {
     /// The operation number or, if there is none, the index of the transaction's last event.
     var number: UInt64
     var line: Int32
-    var firstStep: Int32
+    var firstMicroOp: Int32
     var process: Int32
     /// The index of the last transaction that the same process completed successfully before this one began; -1 if
     /// there is none.
@@ -25,14 +25,15 @@ package struct Transactions: Sendable {
     var isCommitted: Bool
   }
 
-  struct Step: Sendable {
+  /// A micro-operation: one read or write of a transaction.
+  struct MicroOp: Sendable {
     enum Kind: UInt8 { case write, read, unknownRead }
 
     let key: Int32
-    /// The index of the version that this step writes or reads. For a list read, it is instead the index of the
+    /// The index of the version that this micro-op writes or reads. For a list read, it is instead the index of the
     /// prefix tree node for the list's last element.
     var target: Int32
-    /// The index of the transaction's previous step on the same key.
+    /// The index of the transaction's previous micro-op on the same key.
     let previous: Int32
     var kind: Kind
   }
@@ -63,7 +64,7 @@ package struct Transactions: Sendable {
   }
 
   var transactions: ContiguousArray<Transaction> = []
-  var steps: ContiguousArray<Step> = []
+  var microOps: ContiguousArray<MicroOp> = []
   var versions: ContiguousArray<Version> = []
   var nodes: ContiguousArray<Node> = []
   /// For each key, the most recently added root node of its prefix tree.
@@ -84,9 +85,9 @@ package struct Transactions: Sendable {
   package var count: Int { transactions.count }
 
   @inline(__always)
-  func steps(of transaction: Int) -> Range<Int> {
-    let end = transaction + 1 < count ? Int(transactions[transaction + 1].firstStep) : steps.count
-    return Int(transactions[transaction].firstStep)..<end
+  func microOps(of transaction: Int) -> Range<Int> {
+    let end = transaction + 1 < count ? Int(transactions[transaction + 1].firstMicroOp) : microOps.count
+    return Int(transactions[transaction].firstMicroOp)..<end
   }
 
   /// Returns the version that a read observed. For a list read, this is the version of the list's last element.
@@ -109,9 +110,11 @@ package struct Transactions: Sendable {
 
   /// Calls `body` for each read that belongs to a committed transaction and has a known result.
   @inline(__always)
-  func forEachRead(_ body: (_ reader: Int32, Step) -> Void) {
+  func forEachRead(_ body: (_ reader: Int32, MicroOp) -> Void) {
     for reader in transactions.indices where transactions[reader].isCommitted {
-      for step in steps(of: reader) where steps[step].kind == .read { body(Int32(reader), steps[step]) }
+      for microOp in microOps(of: reader) where microOps[microOp].kind == .read {
+        body(Int32(reader), microOps[microOp])
+      }
     }
   }
 
@@ -120,12 +123,12 @@ package struct Transactions: Sendable {
     typealias Use = (end: Int64, process: Int32)
     var last = [(use: Use, write: Use)](repeating: ((.min, -1), (.min, -1)), count: keys.count)
     for (position, transaction) in transactions.enumerated() where transaction.outcome != .info {
-      for step in steps[steps(of: position)] {
-        let other = step.kind == .write ? last[Int(step.key)].use : last[Int(step.key)].write
+      for microOp in microOps[microOps(of: position)] {
+        let other = microOp.kind == .write ? last[Int(microOp.key)].use : last[Int(microOp.key)].write
         if other.end > transaction.call, other.process != transaction.process { return true }
         guard transaction.outcome == .ok else { continue }
-        last[Int(step.key)].use = (transaction.end, transaction.process)
-        if step.kind == .write { last[Int(step.key)].write = last[Int(step.key)].use }
+        last[Int(microOp.key)].use = (transaction.end, transaction.process)
+        if microOp.kind == .write { last[Int(microOp.key)].write = last[Int(microOp.key)].use }
       }
     }
     return false

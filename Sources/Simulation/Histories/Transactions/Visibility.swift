@@ -49,21 +49,21 @@ struct Visibility {
   /// Returns a transaction's reads in order, excluding reads of its own writes. `writer` is -1 if the read found no
   /// value.
   private func reads(of reader: Int) -> [Read] {
-    history.steps[history.steps(of: reader)].compactMap { step in
-      guard step.kind == .read else { return nil }
-      var target = step.target
+    history.microOps[history.microOps(of: reader)].compactMap { microOp in
+      guard microOp.kind == .read else { return nil }
+      var target = microOp.target
       while history.hasLists, history.committedWriter(of: history.version(read: target)) == reader {
         target = history.nodes[Int(target)].parent
       }
       let version = history.version(read: target)
       let writer = history.committedWriter(of: version)
-      return writer == reader || writer < 0 && version >= 0 ? nil : (step.key, version, writer)
+      return writer == reader || writer < 0 && version >= 0 ? nil : (microOp.key, version, writer)
     }
   }
 
   /// Returns a transaction's final write to each key.
-  private func writes(of writer: Int) -> some Sequence<Transactions.Step> {
-    history.steps[history.steps(of: writer)].lazy.filter { [versions = history.versions] in
+  private func writes(of writer: Int) -> some Sequence<Transactions.MicroOp> {
+    history.microOps[history.microOps(of: writer)].lazy.filter { [versions = history.versions] in
       $0.kind == .write && versions[Int($0.target)].isLast
     }
   }
@@ -79,7 +79,7 @@ struct Visibility {
   private var committed: [Int] { history.transactions.indices.filter { history.transactions[$0].isCommitted } }
 
   /// Infers dependency edges from reads. If transaction T reads a value written by transaction W, then W is visible
-  /// to all steps of T. Under monotonic atomic view, W is visible only to the steps after that read.
+  /// to all micro-ops of T. Under monotonic atomic view, W is visible only to the micro-ops after that read.
   private mutating func inferFromReads() {
     for reader in committed where remainingBudget > 0 && missed == nil {
       let reads = reads(of: reader)
@@ -87,7 +87,7 @@ struct Visibility {
       let byKey = Dictionary(grouping: reads.indices) { reads[$0].key }
       var seen: Set<Int32> = [-1]
       for (position, source) in reads.enumerated() where seen.insert(source.writer).inserted {
-        remainingBudget -= history.steps(of: Int(source.writer)).count
+        remainingBudget -= history.microOps(of: Int(source.writer)).count
         for write in writes(of: Int(source.writer)) {
           for other in byKey[write.key] ?? [] where other > position || anomaly.kind == .fracturedRead {
             infer(that: write.target, precedes: reads[other], by: reader)

@@ -11,4 +11,4 @@ faults:
   - {at: 2s, for: 1s, signal: {nodes: n1, name: STOP}}
   - at: 15s
     for: 1s
-    steps: {nodes: n2, do: [run: {command: rm -r etcd/member/wal}, signal: {name: KILL}]}
+    procedure: {nodes: n2, do: [run: {command: rm -r etcd/member/wal}, signal: {name: KILL}]}
