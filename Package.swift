@@ -191,9 +191,10 @@ let simulation: [Target] = [
 
 let checking: [Target] = [
   target("Checking/RaftChecking", "Raft RaftHosting Groups"),
-  target("Checking/HistoryChecking", "Compression Outcomes Workloads"),
+  target("Checking/Consistency", "Histories"),
+  target("Checking/HistoryChecking", "Compression Outcomes Workloads Consistency"),
   .systemLibrary(name: module("CMalloc"), path: "Sources/Checking/CMalloc"),
-  target("Checking/Run", "Kernel Histories ScenarioLanguage Compression CMalloc"),
+  target("Checking/Run", "Kernel Consistency ScenarioLanguage Compression CMalloc"),
 ]
 
 let host: [Target] = [
@@ -213,7 +214,7 @@ let programs: [Target] = [
 ]
 
 let reporting: [Target] = [
-  target("Reporting/Text", "Primitives Telemetry Node System Engine Histories Outcomes"),
+  target("Reporting/Text", "Primitives Telemetry Node System Engine Consistency Outcomes"),
   cTarget("Reporting/CPage"),
   target("Reporting/HTML", "Text CPage", exclude: ["Page"]),
   target("Reporting/Statistics", "Outcomes"),
@@ -289,7 +290,7 @@ let allTests: [Target] = [
   tests("Protocols/Healing", "Healing"),
   tests("Protocols/Routing", "Routing"),
   tests("Protocols/Storage", "Storage"),
-  tests("Simulation/Workloads", "Workloads"),
+  tests("Simulation/Workloads", "Workloads Consistency"),
   tests("Simulation/Kernel", "Kernel"),
   tests("Simulation/Engine", "Engine"),
   tests("Host/Processes", "Processes", exclude: ["Programs"]),
@@ -297,6 +298,7 @@ let allTests: [Target] = [
   tests("Programs/Programs", "TestSupport"),
   tests("Programs/Checkers", "TestSupport"),
   tests("Simulation/Scenarios", "TestSupport"),
+  tests("Checking/Consistency", "Consistency"),
   tests("Checking/Run", "TestSupport Strategies"),
   tests("Reporting/Telemetry", "TestSupport Observability"),
   tests("Reporting/Text", "Text"),

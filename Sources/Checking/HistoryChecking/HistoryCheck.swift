@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineHistories
 import FaultlineNode
 import FaultlineOutcomes
@@ -102,20 +103,20 @@ package struct HistoryCheck {
     }
   }
 
-  private func linearizability(_ history: History, _ model: Linearizability.Model) -> Result {
+  private func linearizability(_ history: History, _ model: StoreModel) -> Result {
     func found(_ outcome: Finding.Outcome, _ detail: String) -> Result {
       Result("linearizable", outcome, detail, operations: history.operations.count)
     }
     guard Linearizability.canFail(history) else {
       return found(.inconclusive, "not checked: \(Self.reasonToSkip(history))")
     }
-    let verdict = Linearizability(model, budget: budget).check(history) { checked in
+    let verdict = Linearizability(.store(model), budget: budget).check(history) { checked in
       progress(checked * 100 / history.operations.count)
       return true
     }
     switch verdict {
     case .linearizable:
-      let checked = Linearizability.objects(of: history).reduce(0) { $0 + $1.positions.count }
+      let checked = history.objects.reduce(0) { $0 + $1.positions.count }
       let weak = history.operations.count { $0.consistency != .linearizable }
       let reads = HumanFormat.count(
         UInt64(weak), one: "weaker read was", many: "weaker reads were")

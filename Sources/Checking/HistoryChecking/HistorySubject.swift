@@ -1,9 +1,10 @@
+import FaultlineConsistency
 import FaultlineHistories
 import FaultlineWorkloads
 
 /// The model or workload against which a history file is checked.
 package enum HistorySubject {
-  case store(Linearizability.Model)
+  case store(StoreModel)
   case transactions
   case workload(any Workload)
 
@@ -16,11 +17,11 @@ package enum HistorySubject {
   ]
 
   package static let names =
-    Linearizability.Model.allCases.map(\.rawValue) + transactionNames + workloads.map { $0.name } + ["mutex"]
+    StoreModel.allCases.map(\.rawValue) + transactionNames + workloads.map { $0.name } + ["mutex"]
 
   package init?(named name: String) {
     let name = Self.aliases[name] ?? name
-    if let model = Linearizability.Model(rawValue: name) {
+    if let model = StoreModel(rawValue: name) {
       self = .store(model)
     } else if let workload = Self.workloads.first(where: { $0.name == name }) {
       self = .workload(workload)

@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineEngine
 import FaultlineHistories
 import FaultlineNode
@@ -71,7 +72,7 @@ struct HistoryEvaluation {
     }
   }
 
-  func finding(on isolationCriterion: Isolation.Criterion) -> Finding {
+  func finding(on isolationCriterion: IsolationCriterion) -> Finding {
     func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
       Finding(name: isolationCriterion.name, outcome: outcome, detail: detail)
     }

@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineEngine
 import FaultlineHistories
 import FaultlineNode

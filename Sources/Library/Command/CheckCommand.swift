@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineConsistency
 import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking

@@ -66,14 +66,14 @@ extension Cluster where N: Node {
     let numbered = Dictionary(uniqueKeysWithValues: operations.map { (UInt64($0.number), $0) })
     let history = try History(
       recording.history, processes: recording.processes, .functions([HostedRequest.function]))
-    switch Linearizability(Specification(model: model, operations: numbered), budget: 10_000_000).check(history) {
+    switch Specification(model: model, operations: numbered).search(history, budget: 10_000_000) {
     case .linearizable: return
     case .unexplained(let call):
       let operation = numbered[call.number]!
       throw ClusterError(
         "the replies are not linearizable: no order of the requests explains why request \(operation.number), "
           + "\(operation.request), got the reply \(operation.reply.map { "\($0)" } ?? "")")
-    case .violated, .inconclusive: throw ClusterError("linearizability was not decided within ten million steps")
+    case .inconclusive: throw ClusterError("linearizability was not decided within ten million steps")
     }
   }
 }

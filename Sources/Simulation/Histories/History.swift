@@ -2,10 +2,13 @@ import FaultlineNode
 
 /// The client requests and responses from one simulation run or history file. Operations refer to keys and values
 /// by their indices in `data`.
-package struct History: Sendable {
+///
+/// The searches that read a history are in another module. What they use in their inner loops must be inlinable,
+/// which includes comparing the cases of an enum.
+@usableFromInline package struct History: Sendable {
   /// The way in which an operation accesses its key. In workloads other than key-value stores, every operation is a
   /// `read` or an `add`.
-  package enum Access: UInt8, Sendable, CaseIterable {
+  @usableFromInline package enum Access: UInt8, Sendable, CaseIterable {
     case read, write, cas, delete, append, add
 
     package var name: String {
@@ -20,7 +23,7 @@ package struct History: Sendable {
     }
   }
 
-  package enum Completion: UInt8, Sendable {
+  @usableFromInline package enum Completion: UInt8, Sendable {
     case ok
     /// The compare-and-set executed but found a different value.
     case mismatch
@@ -31,7 +34,7 @@ package struct History: Sendable {
   }
 
   /// The consistency that was guaranteed to a read, which can be weaker than linearizability.
-  package enum ReadConsistency: UInt8, Sendable {
+  @usableFromInline package enum ReadConsistency: UInt8, Sendable {
     case linearizable, session, stale
   }
 
@@ -63,15 +66,6 @@ package struct History: Sendable {
 
     fileprivate mutating func called(at position: Int) { callPosition = position }
     fileprivate mutating func ended(at position: Int) { endPosition = position }
-
-    /// Whether this operation definitely completed before `other` was invoked. If the two times are equal, this is
-    /// true only if both operations belong to the same process and this one comes first in the history.
-    package func precedes(_ other: Entry) -> Bool {
-      end < other.call || (end == other.call && process == other.process && endPosition < other.callPosition)
-    }
-
-    /// Whether this operation ends before `other`. If the times are equal, the position in the history decides.
-    func endsBefore(_ other: Entry) -> Bool { (end, endPosition) < (other.end, other.endPosition) }
 
     /// Creates an operation whose outcome is unknown.
     package init(
@@ -117,9 +111,9 @@ package struct History: Sendable {
   /// The initial value of every object, as an index into `data`. Index 0 means that objects are initially absent.
   package private(set) var initial: Int32 = 0
   private var eventCount = 0
-  private var values = ValueNumbers()
+  @usableFromInline var values = ValueNumbers()
   /// All interned values, indexed by value number. Number 0 is `null`.
-  package var data: [Value] { values.values }
+  @inlinable package var data: [Value] { values.values }
   /// The process names, indexed by process number.
   package private(set) var processes: [String] = []
   // Never iterated: the order would not be deterministic.
@@ -130,7 +124,7 @@ package struct History: Sendable {
   package init(initial: Value) { self.initial = number(of: initial) }
 
   /// Returns a copy with different operations and the same value table.
-  func with(_ operations: ContiguousArray<Entry>) -> History {
+  package func with(_ operations: ContiguousArray<Entry>) -> History {
     var other = self
     other.operations = operations
     other.origins = []

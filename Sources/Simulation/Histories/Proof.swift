@@ -4,7 +4,7 @@ import FaultlineNode
 package struct Proof: Hashable, Sendable, Codable {
   package struct Line: Hashable, Sendable, Codable {
     /// The label that messages use for the operation, such as `T12`, or empty if it has none.
-    package var label = ""
+    package var label: String
     /// A description of the operation's client, arguments, results and location in the history.
     package var text: String
     package var number: UInt64
@@ -13,6 +13,14 @@ package struct Proof: Hashable, Sendable, Codable {
     package var call: Int64
     /// The completion time, or nil if the outcome is unknown.
     package var end: Int64?
+
+    package init(label: String = "", text: String, number: UInt64, call: Int64, end: Int64?) {
+      self.label = label
+      self.text = text
+      self.number = number
+      self.call = call
+      self.end = end
+    }
   }
 
   /// An ordering dependency between two operations.
@@ -22,6 +30,13 @@ package struct Proof: Hashable, Sendable, Codable {
     /// The dependency type: `ww`, `wr`, `rw`, `process` or `realtime`.
     package var kind: String
     package var reason: String
+
+    package init(from: Int, to: Int, kind: String, reason: String) {
+      self.from = from
+      self.to = to
+      self.kind = kind
+      self.reason = reason
+    }
   }
 
   /// The name of the anomaly or the invariant.
@@ -34,6 +49,12 @@ package struct Proof: Hashable, Sendable, Codable {
   package var isShortest = true
   /// A note about other anomalies found in the same history, if any.
   package var remark: String?
+
+  package init(name: String, sentence: String, operations: [Line]) {
+    self.name = name
+    self.sentence = sentence
+    self.operations = operations
+  }
 
   /// The latest completion time among the operations.
   package var end: Int64? { operations.compactMap(\.end).max() }
@@ -64,24 +85,15 @@ extension Proof {
   package init(_ name: String, _ sentence: String, _ calls: [Call], in history: History) {
     let lines = Set(calls.map(\.position)).sorted().map { position in
       let call = history.calls[position]
-      let entry = history.operations[position]
-      let known = LinearizabilityExplanation.Line(history, position)
-      let origin = history.origins.isEmpty ? nil : history.origins[position]
-      let location = LinearizabilityExplanation.Line.location(
-        entry, origin, history.isNumbered, known.call, known.end)
-      return Line(entry, "\(call.client): \(call.summary) (\(location))")
+      return Line(
+        history.operations[position], "\(call.client): \(call.summary) (\(history.location(of: position)))")
     }
     self.init(name: name, sentence: sentence, operations: lines)
-  }
-
-  package init(_ explanation: LinearizabilityExplanation, in history: History) {
-    let lines = explanation.proof.map { Line(history.operations[$0.position], $0.text) }
-    self.init(name: "not linearizable", sentence: explanation.sentence, operations: lines)
   }
 }
 
 extension Proof.Line {
-  fileprivate init(_ entry: History.Entry, _ text: String) {
+  package init(_ entry: History.Entry, _ text: String) {
     self.init(text: text, number: entry.number, call: entry.call, end: entry.outcome == .unknown ? nil : entry.end)
   }
 }
@@ -105,4 +117,13 @@ extension Value {
     let text = description
     return text.count <= 100 ? text : "\(text.prefix(20))…\(text.suffix(70))"
   }
+}
+
+/// The result of checking a history.
+package enum HistoryVerdict<Evidence: Sendable>: Sendable {
+  /// The check passed. The string describes what was checked.
+  case passed(String)
+  case violated(Evidence)
+  /// The check was inconclusive. The string explains why a violation could have gone undetected.
+  case inconclusive(String)
 }

@@ -102,7 +102,7 @@ package struct ExpectationParameters {
     ]
     + IsolationModel.all.map {
       (
-        Isolation.Criterion.model($0).name, "Checks that transactions satisfy the isolation model \($0.name).",
+        IsolationCriterion.model($0).name, "Checks that transactions satisfy the isolation model \($0.name).",
         .isolation(.model($0))
       )
     }

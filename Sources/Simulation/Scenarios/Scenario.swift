@@ -236,7 +236,7 @@ package struct Scenario: Hashable, Sendable {
     /// read was served.
     case committedReads
     /// The clients' transactions satisfy the given isolation level, or are free of the given anomaly.
-    case isolation(Isolation.Criterion)
+    case isolation(IsolationCriterion)
     /// All servers return the same responses to the final reads.
     case equalReplicas
     /// The cluster must serve the selected operations again within the given time after the last fault heals. `all`
@@ -263,7 +263,7 @@ package struct Scenario: Hashable, Sendable {
     case sometimes([Mark])
 
     /// The isolation requirement; nil unless this is an isolation expectation.
-    package var isolationCriterion: Isolation.Criterion? {
+    package var isolationCriterion: IsolationCriterion? {
       if case .isolation(let isolationCriterion) = self { isolationCriterion } else { nil }
     }
   }

@@ -23,7 +23,7 @@ package struct Counter: Workload {
 
   package var functions: [Function] { [.addAmount, .readCounter] }
   package func finalReads(after operations: UInt64) -> [Operation] { [Operation(.readCounter)] }
-  package var model: (any ConsistencyModel)? { isEventual ? nil : Sum() }
+  package var model: ConsistencyModel? { isEventual ? nil : .specification(Sum()) }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
     guard choices.draw(for: number, 0, below: 2) == 0 else { return Operation(.readCounter) }

@@ -40,17 +40,17 @@ package struct Lock: Workload {
     memory["token"] = operation.function == .acquire && outcome.kind == .ok ? token ?? .truth(true) : nil
   }
 
+  private static let searchBudget = 5_000_000
+
   package func check(_ history: History) -> WorkloadVerdict {
     let grants = history.calls.filter { $0.operation.function == .acquire && $0.isOK }
     if isFenced, let anomaly = Self.checkTokens(grants.filter { !$0.wasHolding }) { return .violated(anomaly) }
     if !history.calls.contains(where: { $0.outcome?.argument != nil }) {
       // Jepsen's clients do not report whether they hold the lock.
-      switch Linearizability(Mutex(hasOwner: isFenced), budget: Linearizability.defaultBudget / 10).check(history)
-      {
+      switch Mutex(hasOwner: isFenced).search(history, budget: Self.searchBudget) {
       case .linearizable: break
       case .unexplained(let call): return .violated(Self.explain(call, grants))
-      case .violated, .inconclusive:
-        return .inconclusive("the linearizability search used up its budget")
+      case .inconclusive: return .inconclusive("the linearizability search used up its budget")
       }
     } else if !isFenced, let anomaly = Self.checkHolders(history) {
       return .violated(anomaly)

@@ -83,7 +83,7 @@ package struct Log: Workload {
   }
 }
 
-/// One micro-operation of a log operation. In Jepsen histories, each operation is a list of `[:send k [offset message]]` and
+/// A part of a log operation. In Jepsen histories, each operation is a list of `[:send k [offset message]]` and
 /// `[:poll {k pairs}]` elements.
 private enum LogMicroOperation {
   case send(key: String, message: Value, offset: Int64?)

@@ -98,7 +98,7 @@ package struct Register: Workload {
 
   // MARK: Checking
 
-  package var model: (any ConsistencyModel)? { functions.contains(.add) ? Linearizability.Model.set : .kv }
+  package var model: ConsistencyModel? { .store(functions.contains(.add) ? .set : .kv) }
 
   /// Always passes. Stores differ in their consistency guarantees, so the scenario's expectations specify what to
   /// check.

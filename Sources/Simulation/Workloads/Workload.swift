@@ -41,7 +41,7 @@ package protocol Workload: Hashable, Sendable {
   /// If the workload has an operation that does not overwrite data, such an operation must be listed first.
   var probedFunctions: [Function] { get }
   /// The model that the `linearizable` expectation checks, or nil if linearizability does not apply.
-  var model: (any ConsistencyModel)? { get }
+  var model: ConsistencyModel? { get }
   /// The changes that the shrinker tries, in order, to simplify the workload's settings.
   var simplifications: [@Sendable (inout Self) -> Void] { get }
   /// A copy of the workload with precomputed tables that speed up operation generation.
@@ -70,12 +70,12 @@ extension Workload {
   package var probedFunctions: [Function] { functions }
   package func argument(of operation: Operation, remembering memory: [String: Value]) -> Value? { nil }
   package func remember(_ operation: Operation, _ outcome: Outcome, in memory: inout [String: Value]) {}
-  package var model: (any ConsistencyModel)? { nil }
+  package var model: ConsistencyModel? { nil }
   package var simplifications: [@Sendable (inout Self) -> Void] { [] }
   package var prepared: Self { self }
 
   package var vocabulary: Vocabulary {
-    (model as? Linearizability.Model).map { .store($0) } ?? .functions(functions + otherFunctions)
+    if case .store(let model) = model { .store(model) } else { .functions(functions + otherFunctions) }
   }
   /// Whether the simulator generates and schedules the operations. If false, the clients choose their own.
   package var isGenerated: Bool { name != Register.reported.name && name != TestSuite.name }

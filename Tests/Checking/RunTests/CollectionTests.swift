@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineEngine
 import FaultlineHistories
 import FaultlinePrimitives
@@ -57,12 +58,12 @@ struct CollectionTests {
   func histories(operation: String) throws {
     let result = try Self.run("\(operation): 50%, get: 50%", "", faults: Self.crashes, seed: 1)
     #expect(result.findings[0].outcome == .passed, "\(result.findings)")
-    let model = operation == "add" ? Linearizability.Model.set : .kv
+    let model = operation == "add" ? StoreModel.set : .kv
     let history = try HistoryLines.lines(result.recording).withUnsafeBufferPointer { bytes throws(HistoryError) in
       try History(HistoryReader(bytes, file: "history.jsonl"), .store(model))
     }
     #expect(history.operations.count > 400)
-    guard case .linearizable = Linearizability(model).check(history) else {
+    guard case .linearizable = Linearizability(.store(model)).check(history) else {
       Issue.record("the history file gives a different result")
       return
     }

@@ -41,7 +41,7 @@ extension Simulation {
         fault: fault, progress: progress, isResumable: action.instructions.count > 1, sentence: sentence))
   }
 
-  /// Resumes the oldest interrupted action at its failed instruction. Hosts that the action had not reached are skipped.
+  /// Resumes the oldest interrupted action at its failed instruction. Hosts that it had not reached are skipped.
   ///
   /// - Parameter limit: the timeout for the resumed action.
   package mutating func resumeAction(within limit: Nanoseconds) {

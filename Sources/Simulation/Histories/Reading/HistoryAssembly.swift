@@ -4,7 +4,7 @@ import FaultlineTelemetry
 /// The set of operations that a history may contain.
 package enum Vocabulary: Sendable {
   /// The operations of a key-value store model.
-  case store(Linearizability.Model)
+  case store(StoreModel)
   /// The functions of a workload that is not a key-value store.
   case functions([Function])
 }
@@ -46,7 +46,7 @@ private struct HistoryAssembly {
 
   private let vocabulary: Vocabulary
   /// The key-value store model, or nil for histories of other workloads.
-  private let model: Linearizability.Model?
+  private let model: StoreModel?
   private var pairing: Pairing
   /// Whether each `value` field is a key-value pair.
   private let isKeyed: Bool
@@ -305,7 +305,7 @@ private struct HistoryAssembly {
   /// for other values.
   private func checkAppends() throws(MalformedHistory) {
     guard history.operations.contains(where: { $0.function == .append }) else { return }
-    for object in Linearizability.objects(of: history) {
+    for object in history.objects {
       let operations = object.positions.map { history.operations[$0] }
       guard let first = operations.firstIndex(where: { $0.function == .append }) else { continue }
       let isList = history.appendsElements(object.positions)

@@ -1,6 +1,6 @@
 /// A transaction isolation guarantee. Names follow Elle (jepsen-io/elle, `consistency_model.clj`), and
 /// docs/how-to/transactions.md defines them.
-package struct IsolationModel: Hashable, Sendable {
+@usableFromInline package struct IsolationModel: Hashable, Sendable {
   package enum Level: String, Sendable, CaseIterable {
     case readUncommitted = "read-uncommitted"
     case readCommitted = "read-committed"
@@ -27,21 +27,21 @@ package struct IsolationModel: Hashable, Sendable {
       }
     }
 
-    func includes(_ other: Level) -> Bool { self == other || weaker.contains { $0.includes(other) } }
+    package func includes(_ other: Level) -> Bool { self == other || weaker.contains { $0.includes(other) } }
   }
 
   /// An ordering of transactions beyond their data dependencies, such as process order or real-time order. An
   /// isolation model may enforce such an order, and an anomaly may depend on one.
-  package enum Order: UInt8, Sendable, CaseIterable, Comparable {
+  @usableFromInline package enum Order: UInt8, Sendable, CaseIterable, Comparable {
     case none, process, realtime
 
-    package static func < (left: Order, right: Order) -> Bool { left.rawValue < right.rawValue }
+    @inlinable package static func < (left: Order, right: Order) -> Bool { left.rawValue < right.rawValue }
   }
 
   package let level: Level
   package let order: Order
 
-  init(_ level: Level, _ order: Order) {
+  package init(_ level: Level, _ order: Order) {
     self.level = level
     self.order = order
   }
@@ -82,10 +82,10 @@ package struct IsolationModel: Hashable, Sendable {
 
 /// A pattern in a transaction history that some isolation models forbid (Adya, "Weak Consistency", 1999; Kingsbury
 /// and Alvaro, "Elle", 2020).
-package struct IsolationAnomaly: Hashable, Sendable, Comparable {
+@usableFromInline package struct IsolationAnomaly: Hashable, Sendable, Comparable {
   /// The type of an anomaly. Basic anomalies are listed first, because they can cause the anomalies listed after
   /// them.
-  package enum Kind: Int, Sendable, CaseIterable {
+  @usableFromInline package enum Kind: Int, Sendable, CaseIterable {
     case duplicateElements, garbageRead, g1a, g1b, dirtyUpdate, incompatibleOrder, futureRead
     case g0, g1c, lostUpdate, `internal`, gSingle, gNonadjacent, g2
     case nonMonotonicRead, fracturedRead, causalityViolation
@@ -132,7 +132,7 @@ package struct IsolationAnomaly: Hashable, Sendable, Comparable {
   package let kind: Kind
   package let order: IsolationModel.Order
 
-  init(_ kind: Kind, _ order: IsolationModel.Order = .none) {
+  package init(_ kind: Kind, _ order: IsolationModel.Order = .none) {
     self.kind = kind
     self.order = order
   }
@@ -143,7 +143,22 @@ package struct IsolationAnomaly: Hashable, Sendable, Comparable {
 
   package var name: String { order == .none || kind == .causalityViolation ? kind.name : "\(kind.name)-\(order)" }
 
-  package static func < (left: Self, right: Self) -> Bool {
+  @usableFromInline package static func < (left: Self, right: Self) -> Bool {
     (left.order, left.kind.rawValue) < (right.order, right.kind.rawValue)
+  }
+}
+
+/// The property that a history is checked against.
+package enum IsolationCriterion: Hashable, Sendable {
+  case model(IsolationModel)
+  /// The history must not contain this anomaly. Other anomalies are allowed.
+  case without(IsolationAnomaly)
+
+  /// The name used in scenarios, such as `snapshot_isolation` or `without G2-item`.
+  package var name: String {
+    switch self {
+    case .model(let model): String(model.name.map { $0 == "-" ? "_" : $0 })
+    case .without(let anomaly): "without \(anomaly.name)"
+    }
   }
 }

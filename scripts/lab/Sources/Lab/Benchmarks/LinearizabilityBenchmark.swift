@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineHistories
 import FaultlinePrimitives
 
@@ -15,7 +16,7 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
     for _ in 0..<(count > 100_000 ? min(3, options.runs) : options.runs) {
       var verdict: Linearizability.Verdict?
       costs.append(
-        ProcessClock.nanoseconds { verdict = Linearizability(Linearizability.Model.kv).check(history) } / 1e9)
+        ProcessClock.nanoseconds { verdict = Linearizability(.store(.kv)).check(history) } / 1e9)
       guard case .linearizable? = verdict else {
         throw ReferenceError(message: "\(row): the history is linearizable, but the checker did not confirm it")
       }

@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineHistories
 import FaultlinePrimitives
 

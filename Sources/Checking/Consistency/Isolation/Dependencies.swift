@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlinePrimitives
 
 /// An edge stating that one committed transaction precedes another, with the evidence for it.

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlinePrimitives
 
 /// Complete checks for the monotonic atomic view, read atomic and causal levels (Biswas and Enea, "On the

@@ -2,14 +2,27 @@ import FaultlineNode
 
 /// The state of a correct object that executes one operation at a time. Checking a history against it requires
 /// `History.calls`.
-package protocol SequentialSpecification: ConsistencyModel, Hashable {
+package protocol SequentialSpecification: Hashable, Sendable {
   /// Applies the operation to the state. Returns false if the operation succeeded with a result that this state
   /// does not allow.
   mutating func apply(_ call: Call) -> Bool
 }
 
+package enum SpecificationVerdict: Sendable {
+  case linearizable
+  /// No order of the operations explains the outcome of this call.
+  case unexplained(Call)
+  case inconclusive
+}
+
 extension SequentialSpecification {
-  package func search(_ history: History, budget: Int, progress: (Int) -> Bool) -> Linearizability.Verdict {
+  /// Searches for a linearization in at most `budget` steps. This search is below the Checking layer, because a
+  /// workload's own check may need it.
+  ///
+  /// - Parameter progress: called with the number of operations ordered so far. Returning false cancels the search.
+  package func search(_ history: History, budget: Int, progress: (Int) -> Bool = { _ in true })
+    -> SpecificationVerdict
+  {
     var search = GeneralSearch(history, from: self)
     return search.run(budget: budget, progress: progress)
   }
@@ -47,7 +60,7 @@ private struct GeneralSearch<State: SequentialSpecification> {
   private var open = 0
 
   init(_ history: History, from start: State) {
-    let relevant = Linearizability.objects(of: history).flatMap(\.positions)
+    let relevant = history.objects.flatMap(\.positions)
     calls = relevant.map { history.calls[$0] }
     positions = Array(repeating: (0, 0), count: calls.count)
     reached = Reached(operations: Array(repeating: 0, count: (calls.count + 63) / 64), state: start)
@@ -72,7 +85,7 @@ private struct GeneralSearch<State: SequentialSpecification> {
     previous = Array(-1..<events.count)
   }
 
-  mutating func run(budget: Int, progress: (Int) -> Bool) -> Linearizability.Verdict {
+  mutating func run(budget: Int, progress: (Int) -> Bool) -> SpecificationVerdict {
     var furthest = (count: -1, call: 0)
     var position = next[0]
     // Operations of unknown outcome are tried after all others, because most of them explain nothing.
@@ -96,7 +109,7 @@ private struct GeneralSearch<State: SequentialSpecification> {
         triesUnknown = positions[last].end == 0
       }
     }
-    return open == 0 ? .linearizable : .inconclusive(key: 0)
+    return open == 0 ? .linearizable : .inconclusive
   }
 
   /// Makes `call` the next operation in the linearization. Returns false if the current state does not allow the

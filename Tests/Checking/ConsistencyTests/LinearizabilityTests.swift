@@ -1,15 +1,14 @@
+import FaultlineConsistency
 import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTestTraits
 import Testing
 
-private typealias Model = Linearizability.Model
-
 @Suite("Linearizability")
 struct LinearizabilityTests {
-  static func isLinearizable(_ history: History, _ model: Linearizability.Model) -> Bool? {
-    switch Linearizability(model).check(history) {
+  static func isLinearizable(_ history: History, _ model: StoreModel) -> Bool? {
+    switch Linearizability(.store(model)).check(history) {
     case .linearizable: true
     case .violated, .unexplained: false
     case .inconclusive: nil
@@ -18,8 +17,8 @@ struct LinearizabilityTests {
 
   @Test(
     "For small histories the checker agrees with a brute-force search", .slow,
-    arguments: Linearizability.Model.allCases, 0..<16)
-  func exhaustive(_ model: Linearizability.Model, _ seed: UInt64) {
+    arguments: StoreModel.allCases, 0..<16)
+  func exhaustive(_ model: StoreModel, _ seed: UInt64) {
     var rng = SeededRandom(seed: seed)
     var right = 0
     let rounds = 1_500
@@ -39,7 +38,7 @@ struct LinearizabilityTests {
 @Suite("Explanations of linearizability violations")
 struct LinearizabilityExplanationTests {
   static func explain(_ small: SmallHistory) -> LinearizabilityExplanation? {
-    if case .violated(let explanation) = Linearizability(small.model).check(small.history()) {
+    if case .violated(let explanation) = Linearizability(.store(small.model)).check(small.history()) {
       explanation
     } else {
       nil
@@ -103,8 +102,8 @@ struct LinearizabilityExplanationTests {
 
   @Test(
     "The first wrong response is blamed, and exactly the possible values are listed",
-    arguments: [Linearizability.Model.register, .casRegister], 0..<4)
-  func blame(_ model: Linearizability.Model, _ seed: UInt64) throws {
+    arguments: [StoreModel.register, .casRegister], 0..<4)
+  func blame(_ model: StoreModel, _ seed: UInt64) throws {
     var rng = SeededRandom(seed: 500 + seed)
     for _ in 0..<150 {
       let small = SmallHistory.random(model, &rng)
@@ -148,7 +147,7 @@ struct LinearizabilityExplanationTests {
       let history = SmallHistory.random(.casRegister, &rng).history()
       let large = LinearizabilityTests.isLinearizable(history, .casRegister)
       for budget in [1, 3, 10, 100] {
-        switch Linearizability(Model.casRegister, budget: budget).check(history) {
+        switch Linearizability(.store(.casRegister), budget: budget).check(history) {
         case .linearizable: #expect(large == true)
         case .violated, .unexplained: #expect(large == false)
         case .inconclusive: break
@@ -183,7 +182,7 @@ struct LinearizabilityExplanationTests {
     lines += (0..<8 as Range<Int64>).map { number -> Line in
       ("hard", .read, .integer(number), 101 + 2 * number, 102 + 2 * number)
     }
-    guard case .inconclusive = Linearizability(Model.kv, budget: 5_000).check(Self.history(lines)) else {
+    guard case .inconclusive = Linearizability(.store(.kv), budget: 5_000).check(Self.history(lines)) else {
       Issue.record("expected the check to be inconclusive")
       return
     }
@@ -193,7 +192,7 @@ struct LinearizabilityExplanationTests {
         ("easy", .write, .integer(2), 4, 5),
         ("easy", .read, .integer(1), 6, 7),
       ] as [Line]
-    guard case .violated(let explanation) = Linearizability(Model.kv, budget: 5_000).check(Self.history(lines))
+    guard case .violated(let explanation) = Linearizability(.store(.kv), budget: 5_000).check(Self.history(lines))
     else {
       Issue.record("a stale read was not found")
       return
@@ -215,7 +214,7 @@ struct LinearizabilityExplanationTests {
       let answer = isWrong && number == 59 ? String(text.dropFirst()) : text
       lines.append(("k", .read, .text(answer), time + 1, time + 2))
     }
-    switch Linearizability(Model.kv, budget: 20_000).check(Self.history(lines)) {
+    switch Linearizability(.store(.kv), budget: 20_000).check(Self.history(lines)) {
     case .linearizable: #expect(!isWrong)
     case .violated, .unexplained: #expect(isWrong)
     case .inconclusive: Issue.record("the budget was exhausted")
@@ -235,15 +234,15 @@ struct LinearizabilityExplanationTests {
       let outcome = number % 9 == 1 ? History.Completion.unknown : .ok
       history.end(position, outcome, value: nil, index: isTold && outcome == .ok ? number + 1 : 0, at: 100)
     }
-    switch Linearizability(Model.casRegister, budget: 1).check(history) {
+    switch Linearizability(.store(.casRegister), budget: 1).check(history) {
     case .linearizable: #expect(isTold)
     case .violated, .unexplained: Issue.record("the history is linearizable")
     case .inconclusive: #expect(!isTold)
     }
   }
 
-  @Test("Wrong log indices do not change a verdict", .slow, arguments: Linearizability.Model.allCases)
-  func falseIndices(_ model: Linearizability.Model) {
+  @Test("Wrong log indices do not change a verdict", .slow, arguments: StoreModel.allCases)
+  func falseIndices(_ model: StoreModel) {
     var rng = SeededRandom(seed: 79)
     var legal = 0
     for _ in 0..<1_500 {
@@ -282,7 +281,7 @@ struct LinearizabilityExplanationTests {
         ("k", .write, .integer(100), 200, 201), ("k", .write, .integer(101), 202, 203),
         ("k", .read, .integer(100), 204, 205),
       ] as [Line]
-    guard case .violated(let explanation) = Linearizability(Model.kv).check(Self.history(lines)) else {
+    guard case .violated(let explanation) = Linearizability(.store(.kv)).check(Self.history(lines)) else {
       Issue.record("a stale read was not found")
       return
     }

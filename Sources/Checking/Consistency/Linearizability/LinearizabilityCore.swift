@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 
@@ -20,8 +21,8 @@ struct LinearizabilityCore {
   /// What a reduction step removes from the history: a read-only operation, a value, or a collection element.
   private enum Unit { case observation, value, element }
 
-  private let model: Linearizability.Model
-  private let object: Linearizability.Object
+  private let model: StoreModel
+  private let object: History.Object
   /// A copy of the history without its operations, used only as a value table.
   private var history: History
   private var states = LinearizabilityStates()
@@ -33,7 +34,7 @@ struct LinearizabilityCore {
   /// Whether `parts` was truncated at the first incorrect response.
   private var isCut = false
 
-  init(_ history: History, _ object: Linearizability.Object, _ model: Linearizability.Model) {
+  init(_ history: History, _ object: History.Object, _ model: StoreModel) {
     self.model = model
     self.object = object
     self.history = history.with([])
@@ -313,4 +314,13 @@ extension History.Entry {
 
   /// The value that the operation stores, or that a read returned.
   var written: Int32 { function == .delete ? 0 : value }
+
+  /// Whether this operation definitely completed before `other` was invoked. If the two times are equal, this is
+  /// true only if both operations belong to the same process and this one comes first in the history.
+  package func precedes(_ other: Self) -> Bool {
+    end < other.call || (end == other.call && process == other.process && endPosition < other.callPosition)
+  }
+
+  /// Whether this operation ends before `other`. If the times are equal, the position in the history decides.
+  func endsBefore(_ other: Self) -> Bool { (end, endPosition) < (other.end, other.endPosition) }
 }

@@ -1,3 +1,5 @@
+import FaultlineHistories
+
 /// The graph of transactions and their dependencies. Real-time edges are implicit: a transaction precedes every
 /// transaction invoked after it completed.
 struct DependencyGraph {

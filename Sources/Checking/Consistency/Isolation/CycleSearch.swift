@@ -1,3 +1,5 @@
+import FaultlineHistories
+
 /// Finds a shortest dependency cycle of each anomaly kind.
 ///
 /// The strongly connected components show in linear time whether a cycle of a given or more elementary kind exists,

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 
 /// Explains in one sentence why a response is incorrect, for example: `c6 read k1 = 457, but 457 was already

@@ -1,3 +1,5 @@
+import FaultlineHistories
+
 /// A guarantee for clients that read from lagging servers. Three guarantees apply per client ("Session Guarantees
 /// for Weakly Consistent Replicated Data", Terry et al., 1994), and one applies to all reads. Each is checked using
 /// the log index in a response: the number of log entries that the responding server had applied.

@@ -20,7 +20,7 @@ struct SmallHistory {
     var end: Int64
   }
 
-  let model: Linearizability.Model
+  let model: StoreModel
   var kind = Kind.number
   var initial: Content = nil
   var operations: [Operation]
@@ -114,7 +114,7 @@ struct SmallHistory {
   // MARK: Random histories
 
   /// Operations of a few processes on an object, with responses that are sometimes wrong.
-  static func random(_ model: Linearizability.Model, _ rng: inout SeededRandom) -> SmallHistory {
+  static func random(_ model: StoreModel, _ rng: inout SeededRandom) -> SmallHistory {
     var small = SmallHistory(model: model, operations: [])
     if model == .kv { small.kind = Kind.allCases[Int(rng.below(3))] }
     // Half of the histories have only a few values: equal writes are the hard case.

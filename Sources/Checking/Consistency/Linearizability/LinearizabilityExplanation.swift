@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlinePrimitives
 
 /// Explains why a history is not linearizable, by identifying the incorrect response and a few operations that
@@ -45,7 +46,7 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
   /// Builds the explanation for a non-linearizable object. `suspect` is the history index of the operation at which
   /// a search failed.
   init(
-    _ history: History, _ object: Linearizability.Object, _ model: Linearizability.Model, suspect: Int?
+    _ history: History, _ object: History.Object, _ model: StoreModel, suspect: Int?
   ) {
     var core = LinearizabilityCore(history, object, model)
     let culprit = core.reduce(suspect: suspect)
@@ -87,42 +88,13 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
 extension LinearizabilityExplanation.Line {
   init(_ history: History, _ position: Int) {
     let operation = history.operations[position]
-    let origin = history.origins.isEmpty ? nil : history.origins[position]
-    func ifKnown(_ time: Int64) -> Int64? { time == History.Origin.unknown ? nil : time }
     self.position = position
     number = operation.number
     process = history.processes[Int(operation.process)]
-    call = origin.map { ifKnown($0.call) } ?? operation.call
-    end = operation.outcome == .unknown ? nil : origin.map { ifKnown($0.end) } ?? operation.end
-    line = origin.map { Int($0.line) }
+    (call, end) = history.times(of: position)
+    line = history.origins.isEmpty ? nil : Int(history.origins[position].line)
     shape = Self.shape(operation)
-    text =
-      "\(history.client(operation)): \(Self.describe(operation, history)) "
-      + "(\(Self.location(operation, origin, history.isNumbered, call, end)))"
-  }
-
-  /// Formats an operation's location, such as `line 5, completed on line 6, :index 4 and 5, from 1.00 ms to 2.00
-  /// ms`.
-  static func location(
-    _ operation: History.Entry, _ origin: History.Origin?, _ isNumbered: Bool, _ call: Int64?,
-    _ end: Int64?
-  ) -> String {
-    let isOpen = operation.outcome == .unknown
-    var parts = isNumbered ? ["operation \(operation.number)"] : []
-    if let origin {
-      parts.append("line \(origin.line)")
-      if !isOpen { parts.append("completed on line \(origin.endLine)") }
-      if origin.index != History.Origin.unknown {
-        let second = isOpen || origin.endIndex == History.Origin.unknown ? "" : " and \(origin.endIndex)"
-        parts.append(":index \(origin.index)\(second)")
-      }
-    }
-    if let call {
-      parts.append(
-        "from \(HumanFormat.duration(call)) " + (end.map { "to \(HumanFormat.duration($0))" } ?? "on"))
-    }
-    if isOpen { parts.append("outcome unknown") }
-    return parts.joined(separator: ", ")
+    text = "\(history.client(operation)): \(Self.describe(operation, history)) (\(history.location(of: position)))"
   }
 
   private static func shape(_ operation: History.Entry) -> String {
@@ -157,15 +129,9 @@ extension LinearizabilityExplanation.Line {
   }
 }
 
-extension History {
-  /// Returns the display name of an operation's client, such as `c3` or `process 3`.
-  func client(_ operation: Entry) -> String {
-    Self.client(named: processes[Int(operation.process)])
+extension Proof {
+  package init(_ explanation: LinearizabilityExplanation, in history: History) {
+    let lines = explanation.proof.map { Line(history.operations[$0.position], $0.text) }
+    self.init(name: "not linearizable", sentence: explanation.sentence, operations: lines)
   }
-
-  static func client(named name: String) -> String {
-    name.utf8.allSatisfy { (48...57).contains($0) } ? "process \(name)" : name
-  }
-
-  package func brief(_ value: Int32) -> String { data[Int(value)].brief }
 }

@@ -1,3 +1,4 @@
+import FaultlineConsistency
 import FaultlineHistories
 import FaultlineNode
 import Testing
@@ -5,7 +6,7 @@ import Testing
 @Suite("Imported histories")
 struct HistoryReadingTests {
   static func read(
-    _ text: String, _ model: Linearizability.Model = .kv, initial: Value = .null
+    _ text: String, _ model: StoreModel = .kv, initial: Value = .null
   ) throws -> History {
     try Array(text.utf8).withUnsafeBufferPointer { bytes throws(HistoryError) in
       try History(HistoryReader(bytes, file: "h"), .store(model), initial: initial)
@@ -13,9 +14,9 @@ struct HistoryReadingTests {
   }
 
   static func verdict(
-    _ text: String, _ model: Linearizability.Model, initial: Value = .null
+    _ text: String, _ model: StoreModel, initial: Value = .null
   ) throws -> Bool? {
-    switch Linearizability(model).check(try read(text, model, initial: initial)) {
+    switch Linearizability(.store(model)).check(try read(text, model, initial: initial)) {
     case .linearizable: true
     case .violated, .unexplained: false
     case .inconclusive: nil
@@ -250,7 +251,7 @@ struct HistoryReadingTests {
       {:process 1, :type :ok, :f :read, :value 2, :index 4}
       """
     guard
-      case .violated(let explanation) = Linearizability(Linearizability.Model.register).check(
+      case .violated(let explanation) = Linearizability(.store(.register)).check(
         try Self.read(text, .register))
     else {
       Issue.record("a read of an unwritten value was accepted")

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 
 /// Preprocesses the operations on one object into the input for `LinearizabilitySearch`.
@@ -6,13 +7,13 @@ struct LinearizabilityPreparation {
   typealias Effect = LinearizabilitySearch.Effect
 
   let history: History
-  let model: Linearizability.Model
+  let model: StoreModel
   private var states = LinearizabilityStates()
   private(set) var facts = LinearizabilityFacts()
   private(set) var items: [Item] = []
   let start: Int32
 
-  init(_ history: History, _ positions: [Int], _ model: Linearizability.Model) {
+  init(_ history: History, _ positions: [Int], _ model: StoreModel) {
     self.history = history
     self.model = model
     start =

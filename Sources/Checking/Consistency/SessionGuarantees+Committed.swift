@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlinePrimitives
 
 /// Checks the guarantee that applies even to stale reads: a read returns a state that actually existed.

@@ -1,3 +1,5 @@
+import FaultlineHistories
+
 /// Finds a linearization without a search if all operations went through one replicated log. Each response then
 /// carries the log index that it reflects, and operations take effect in log order.
 ///

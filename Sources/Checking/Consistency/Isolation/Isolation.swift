@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlinePrimitives
 
 /// The anomalies in a transaction history, and the isolation models that they rule out.
@@ -6,21 +7,6 @@ import FaultlinePrimitives
 /// let verdict = Isolation(try Transactions(reader)).verdict(on: .model(.strictSerializable))
 /// ```
 package struct Isolation: Sendable {
-  /// The property that a history is checked against.
-  package enum Criterion: Hashable, Sendable {
-    case model(IsolationModel)
-    /// The history must not contain this anomaly. Other anomalies are allowed.
-    case without(IsolationAnomaly)
-
-    /// The name used in scenarios, such as `snapshot_isolation` or `without G2-item`.
-    package var name: String {
-      switch self {
-      case .model(let model): String(model.name.map { $0 == "-" ? "_" : $0 })
-      case .without(let anomaly): "without \(anomaly.name)"
-      }
-    }
-  }
-
   /// The anomalies found and their proofs, sorted by anomaly.
   package private(set) var anomalies: [(anomaly: IsolationAnomaly, proof: Proof)] = []
   /// The anomalies that were neither found nor ruled out within the search budget.
@@ -103,7 +89,7 @@ package struct Isolation: Sendable {
 
   /// Checks the history against an isolation criterion. If the criterion is violated, the verdict lists proofs of
   /// the anomalies, starting with the most elementary anomaly.
-  package func verdict(on criterion: Criterion) -> HistoryVerdict<[Proof]> {
+  package func verdict(on criterion: IsolationCriterion) -> HistoryVerdict<[Proof]> {
     func isForbidden(_ anomaly: IsolationAnomaly) -> Bool {
       switch criterion {
       case .model(let model): model.forbids(anomaly)
@@ -147,13 +133,4 @@ package struct Isolation: Sendable {
       "found \(anomalies.map(\.anomaly.name).joined(separator: ", ")), which rules out \(models) and all stronger models"
       + (strongest.isEmpty ? "" : "; the strongest that \(remain) \(strongest.joined(separator: ", "))")
   }
-}
-
-/// The result of checking a history.
-package enum HistoryVerdict<Evidence: Sendable>: Sendable {
-  /// The check passed. The string describes what was checked.
-  case passed(String)
-  case violated(Evidence)
-  /// The check was inconclusive. The string explains why a violation could have gone undetected.
-  case inconclusive(String)
 }

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 

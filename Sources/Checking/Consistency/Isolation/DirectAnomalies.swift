@@ -1,3 +1,5 @@
+import FaultlineHistories
+
 /// Finds the anomalies that can be detected without a dependency graph, with one example of each.
 struct DirectAnomalies {
   private let history: Transactions

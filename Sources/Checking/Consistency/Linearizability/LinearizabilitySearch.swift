@@ -1,3 +1,5 @@
+import FaultlineHistories
+
 /// Searches for a linearization of the operations on one object (Wing and Gong, "Testing and Verifying Concurrent
 /// Objects", 1993; Lowe, "Testing for linearizability", 2017, with its just-in-time linearization and its cache of
 /// configurations that failed).

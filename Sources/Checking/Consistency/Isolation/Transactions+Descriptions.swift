@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 
@@ -9,7 +10,6 @@ extension Transactions {
     return number >= RequestID.firstFinal ? "F\(number - RequestID.firstFinal + 1)" : "T\(number)"
   }
 
-  func name(ofKey key: Int32) -> String { "key \(codes.value(of: keys.entries[Int(key)].value).brief)" }
   func value(_ version: Int32) -> String { codes.value(of: values.entries[Int(version)].value).brief }
 
   /// Describes a version, such as `3 in key x`.
