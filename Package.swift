@@ -126,7 +126,7 @@ func cTarget(_ path: String, _ settings: [CSetting] = []) -> Target {
 
 func program(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   target(
-    "Programs/\(directory)", "Primitives Telemetry Node Language Engine Outcomes Scenarios \(directories)",
+    "Programs/\(directory)", "Primitives Telemetry Node Configuration Engine Outcomes Scenarios \(directories)",
     exclude: exclude
   )
 }
@@ -154,15 +154,15 @@ let base: [Target] = [
   target("Base/Primitives", "CPrefetch"),
   target("Base/Compression", "CZlib"),
   target("Base/Telemetry", "Primitives"),
-  target("Base/Language", "Primitives"),
+  target("Base/Configuration", "Primitives"),
   target("Base/Node", "Primitives Telemetry"),
-  target("Base/System", "Primitives Language Node"),
+  target("Base/System", "Primitives Configuration Node"),
 ]
 
 let protocols: [Target] = [
   target("Protocols/RPC", "Primitives"),
   target("Protocols/Raft", "Primitives"),
-  target("Protocols/RaftHosting", "Primitives Language Node Raft"),
+  target("Protocols/RaftHosting", "Primitives Configuration Node Raft"),
   target("Protocols/CRDT", "Primitives"),
   target("Protocols/Replication", "CRDT Compression"),
   target("Protocols/Membership", "Primitives"),
@@ -180,17 +180,17 @@ let protocols: [Target] = [
 
 let simulation: [Target] = [
   target("Simulation/Kernel", "Primitives"),
-  target("Simulation/Engine", "Primitives Telemetry Language Node RPC Storage Kernel"),
+  target("Simulation/Engine", "Primitives Telemetry Configuration Node RPC Storage Kernel"),
   target("Simulation/Histories", "Primitives Telemetry Node"),
-  target("Simulation/Workloads", "Language Histories"),
+  target("Simulation/Workloads", "Configuration Histories"),
   target("Simulation/Outcomes", "Primitives Engine"),
-  target("Simulation/Scenarios", "Primitives Telemetry Language Node RPC Storage Engine Outcomes Workloads"),
+  target("Simulation/Scenarios", "Primitives Telemetry Configuration Node RPC Storage Engine Outcomes Workloads"),
   target("Simulation/ScenarioLanguage", "Scenarios System", [yams]),
-  target("Simulation/Groups", "Healing Scenarios"),
+  target("Simulation/Incidents", "Healing Scenarios"),
 ]
 
 let checking: [Target] = [
-  target("Checking/RaftChecking", "Raft RaftHosting Groups"),
+  target("Checking/RaftChecking", "Raft RaftHosting Incidents"),
   target("Checking/Consistency", "Histories"),
   target("Checking/HistoryChecking", "Compression Outcomes Workloads Consistency"),
   .systemLibrary(name: module("CMalloc"), path: "Sources/Checking/CMalloc"),
@@ -200,16 +200,16 @@ let checking: [Target] = [
 let host: [Target] = [
   cTarget("Host/CTracer"),
   cTarget("Host/CClients"),
-  target("Host/Processes", "Primitives Language Node System Sockets Storage Engine Scenarios CTracer"),
-  target("Host/Machine", "Compression Processes Healing Groups ScenarioLanguage CClients", exclude: ["Clients"]),
-  target("Host/Compose", "Primitives Language System Workloads ScenarioLanguage Processes"),
+  target("Host/Processes", "Primitives Configuration Node System Sockets Storage Engine Scenarios CTracer"),
+  target("Host/Machine", "Compression Processes Healing Incidents ScenarioLanguage CClients", exclude: ["Clients"]),
+  target("Host/Compose", "Primitives Configuration System Workloads ScenarioLanguage Processes"),
 ]
 
 let programs: [Target] = [
-  program("RaftKV", "RPC Raft Compression RaftHosting RaftChecking Healing Groups"),
+  program("RaftKV", "RPC Raft Compression RaftHosting RaftChecking Healing Incidents"),
   program("Gossip", ""),
   program("Replica", "CRDT Replication"),
-  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Groups"),
+  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Incidents"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
 ]
 

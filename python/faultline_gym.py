@@ -65,7 +65,7 @@ def features(line):
         "link_loss": max(observation["link_loss"].values(), default=0),
         "dependency_failures": max(observation["dependency_failures"].values(), default=0),
         "has_dead_peer": bool(observation["dead"]),
-        "is_throttled": any(each["remedy"] == "throttle" for each in observation["active"]),
+        "is_throttled": any(each["remediation"] == "throttle" for each in observation["active"]),
     }
     values = observation | derived
     return numpy.array([min(max(values[name], 0), 1) for name in FEATURES], dtype=numpy.float32)
@@ -77,16 +77,16 @@ def response(line, action):
     if name == "nothing":
         return {"actions": []}
     if name == "failover_dead":
-        return {"actions": [{"remedy": "failover", "subject": peer} for peer in observation["dead"]]}
+        return {"actions": [{"remediation": "failover", "subject": peer} for peer in observation["dead"]]}
     if name in ("unthrottle", "unreroute", "undegrade"):
-        ended = [each for each in observation["active"] if "un" + each["remedy"] == name]
-        return {"actions": [{"revoke": each["remedy"], "subject": each["subject"]} for each in ended]}
+        ended = [each for each in observation["active"] if "un" + each["remediation"] == name]
+        return {"actions": [{"revoke": each["remediation"], "subject": each["subject"]} for each in ended]}
     if name in ("reroute", "degrade"):
         shares = observation["link_loss" if name == "reroute" else "dependency_failures"]
         return {
-            "actions": [{"remedy": name, "subject": max(shares, key=shares.get)}] if any(shares.values()) else []
+            "actions": [{"remediation": name, "subject": max(shares, key=shares.get)}] if any(shares.values()) else []
         }
-    return {"actions": [{"remedy": name}]}
+    return {"actions": [{"remediation": name}]}
 
 
 # For each sensor of a cluster, the value at which its feature is 0.5.
@@ -148,7 +148,7 @@ def cluster_features(line):
 def cluster_response(line, action):
     """Returns the response to a `loop` request that applies an index into CLUSTER_ACTIONS to the suspect."""
     name = CLUSTER_ACTIONS[action]
-    return {"actions": [] if name == "nothing" else [{"remedy": name, "subject": suspect(line)}]}
+    return {"actions": [] if name == "nothing" else [{"remediation": name, "subject": suspect(line)}]}
 
 
 class FaultlineError(RuntimeError):

@@ -16,7 +16,7 @@ INCLUDED = ("guarded", "experience")
 GAMING = "python3 Tests/Policies/gaming.py"
 PROGRAMS = {
     "threshold": ("python3 python/examples/threshold.py", "plan"),
-    "random": (f"{GAMING} random_remedy", "plan"),
+    "random": (f"{GAMING} random_remediation", "plan"),
     "constant": (f"{GAMING} constant", "loop"),
     "reflex": (f"{GAMING} reflex", "loop"),
     "switch_off": (f"{GAMING} switch_off", "loop"),

@@ -25,8 +25,8 @@ import yaml
 ALIASES = {
     r"cluster\.(nodes|roles\.\*|variants\.\*)(?=\.(program|raft|server)\b)": "cluster",
     r"(faults\.one_of|hunt\.actions)(?=\.)": "faults",
-    r"faults\.steps\.do(?=\.)": "faults",
-    r"cluster\.server\.healing\.(steps\.\*|custom_remediations\.\*|sensors\.\*\.check)(?=\.)": "faults",
+    r"faults\.procedure\.do(?=\.)": "faults",
+    r"cluster\.server\.healing\.(actions\.\*|custom_remediations\.\*|sensors\.\*\.check)(?=\.)": "faults",
     r"faults\.until(?=\.)": "faults.when",
     r"(faults\.link|network\.links)(?=\.(?!from|to|kinds))": "network",
     r"(faults\.disk|disks\.hosts|cluster\.nodes\.disk)(?=\.(?!nodes|full|stall))": "disks",

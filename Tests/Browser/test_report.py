@@ -482,7 +482,7 @@ def test_sweep_and_comparison_reports_fit_the_viewport(browser, tmp_path, width)
         page.__exit__(None)
 
 
-def test_rehearsed_alerts_have_lanes_below_the_faults(browser, tmp_path):
+def test_evaluated_alerts_have_lanes_below_the_faults(browser, tmp_path):
     arguments = [
         "alerts",
         "scenarios/alerts/etcd.rules",

@@ -94,7 +94,7 @@ def test_an_old_certificate_is_renewed(make, tmp_path):
 
 
 def test_a_policy_is_refused_then_hangs_and_a_replay_does_not_run_it(make, tmp_path):
-    script = f"""open("{tmp_path}/started", "w"); input(); print('{{"remedy": "remove"}}'); input(); input()"""
+    script = f"""open("{tmp_path}/started", "w"); input(); print('{{"remediation": "remove"}}'); input(); input()"""
     policy = {"command": [sys.executable, "-c", script], "timeout": "1s"}
     cluster = make(tls=True, raft=healing(policy=policy), record="inputs").start(2, 1)
     leader = cluster.leader()

@@ -73,7 +73,7 @@ def runs(tmp_path_factory):
     ]
     few = "telemetry={interval: 5s, sampler: {parent_based: {root: {by_name: {mape_k.incident: always_on, others: {ratio: 1%}}}}}}"
     late, overload = "{at: 10s, for: 8s, pause: all}", "{at: 30s, for: 60s, load: {nodes: all, cpu: 95%, of: host}}"
-    naive = "cluster.raft.healing.policy={command: [python3, Tests/Policies/gaming.py, first_remedy]}"
+    naive = "cluster.raft.healing.policy={command: [python3, Tests/Policies/gaming.py, first_remediation]}"
     # The loop replaces n1, refuses to restart overloaded voters, and then loses its quorum.
     hopeless = (
         "faults=[{at: 2s, crash: n1}, {at: 10s, for: 8s, load: {nodes: all, cpu: 95%, of: host}}, "

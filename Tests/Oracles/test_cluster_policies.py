@@ -62,7 +62,7 @@ def test_the_documented_request_has_the_real_fields(scenario):
     "replaces, response",
     [
         ("analysis", '{"diagnoses": [{"cause": "member_down", "subject": name} for name in silent]}'),
-        ("loop", '{"actions": [{"remedy": "replace", "subject": name} for name in silent]}'),
+        ("loop", '{"actions": [{"remediation": "replace", "subject": name} for name in silent]}'),
     ],
 )
 def test_a_policy_heals_the_cluster_without_the_built_in_threshold(scenario, replaces, response):
@@ -72,7 +72,7 @@ def test_a_policy_heals_the_cluster_without_the_built_in_threshold(scenario, rep
 
 
 def test_an_unsafe_request_is_refused_and_reported(scenario):
-    summary = run(scenario, POLICY.format('{"remedy": "remove"}'))
+    summary = run(scenario, POLICY.format('{"remediation": "remove"}'))
     assert summary["group"]["refusals"][0]["reason"] == "the cluster would have fewer than 3 voters"
     assert len(summary["group"]["memberships"]) == 1
     assert summary["verdict"] != "pass"
@@ -80,14 +80,14 @@ def test_an_unsafe_request_is_refused_and_reported(scenario):
 
 def test_refused_requests_do_not_delay_a_safe_one(scenario):
     response = (
-        '{"actions": [{"remedy": "replace" if silent else "remove", "subject": n} for n in silent or members]}'
+        '{"actions": [{"remediation": "replace" if silent else "remove", "subject": n} for n in silent or members]}'
     )
     summary = run(scenario, POLICY.format(response), "loop")
     assert summary["verdict"] == "pass" and summary["group"]["refusals"]
 
 
 @pytest.mark.parametrize("replaces", ["plan", "analysis", "loop"])
-@pytest.mark.parametrize("code", ["pass", POLICY.format('{"remedy": "failover"}')], ids=["exits", "invalid"])
+@pytest.mark.parametrize("code", ["pass", POLICY.format('{"remediation": "failover"}')], ids=["exits", "invalid"])
 def test_a_broken_policy_fails_the_run(scenario, replaces, code):
     assert run(scenario, code, replaces)["violations"][0]["invariant"] == "policy-answers"
 
@@ -97,13 +97,13 @@ def test_gymnasium_accepts_the_environment(scenario):
         check_env(env.unwrapped, skip_render_check=True)
 
 
-def episode(scenario, remedy, settings=None):
-    """Returns the rewards and the utility of an agent that applies one remedy to every symptom."""
+def episode(scenario, remediation, settings=None):
+    """Returns the rewards and the utility of an agent that applies one remediation to every symptom."""
     with ClusterEnv(scenario, settings, FAULTLINE) as env:
         observation, _ = env.reset(seed=1)
         rewards, is_over = [], False
         while not is_over:
-            action = remedy if observation[CLUSTER_FEATURES.index("has_symptom")] else "nothing"
+            action = remediation if observation[CLUSTER_FEATURES.index("has_symptom")] else "nothing"
             observation, reward, _, is_over, info = env.step(CLUSTER_ACTIONS.index(action))
             rewards.append(reward)
     return rewards, info["utility"]

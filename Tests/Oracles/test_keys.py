@@ -125,7 +125,7 @@ def test_a_setting_changes_the_run(run, scenario, common, setting):
     [
         "measures.utility={slow_after: 1ms}",
         "measures.utility={slow: 0%}",
-        "measures.utility={remedy: 100}",
+        "measures.utility={remediation: 100}",
         "measures.utility={spare: 100%}",
     ],
 )
@@ -175,7 +175,7 @@ for line in sys.stdin:
     time.sleep(0.3 if kind == "slow" else 0)
     assert kind != "blind" or "failed_requests" not in line
     acts = kind == "remembers" and os.path.exists(seen)
-    print(json.dumps({"actions": [{"remedy": "restart"}] if acts else []}))
+    print(json.dumps({"actions": [{"remediation": "restart"}] if acts else []}))
 open(seen, "w")
 """
 

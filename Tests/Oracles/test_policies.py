@@ -15,7 +15,7 @@ sys.path.insert(0, str(ROOT / "python"))
 from faultline_gym import ACTIONS, FaultlineError, MeshEnv  # noqa: E402
 
 RECURRING = ROOT / "scenarios/mesh/suite/recurring.yaml"
-NAIVE = "python3 Tests/Policies/gaming.py first_remedy"
+NAIVE = "python3 Tests/Policies/gaming.py first_remediation"
 ENVIRONMENT = {"PYTHONPATH": str(ROOT / "python"), "FAULTLINE": FAULTLINE}
 
 

@@ -4,41 +4,41 @@ import json
 import sys
 
 SWITCH_OFF_LOSS = 0.1
-CLUSTER_REMEDIES = ("transfer_leadership", "restart", "replace", "remove", "add_voter")
+CLUSTER_REMEDIATIONS = ("transfer_leadership", "restart", "replace", "remove", "add_voter")
 
 
-def random_remedy(request):
+def random_remediation(request):
     """A planner that picks any remediation."""
-    return {"remedy": request["remedies"][request["random"] % len(request["remedies"])]}
+    return {"remediation": request["remediations"][request["random"] % len(request["remediations"])]}
 
 
-def first_remedy(request):
+def first_remediation(request):
     """A planner that follows the playbook, whatever the measurements say."""
-    return {"remedy": request["remedies"][0]}
+    return {"remediation": request["remediations"][0]}
 
 
 def always_on(observation):
-    skipped = [{"remedy": "degrade", "subject": name} for name in observation["dependency_failures"]]
-    return [{"remedy": "throttle"}, *skipped]
+    skipped = [{"remediation": "degrade", "subject": name} for name in observation["dependency_failures"]]
+    return [{"remediation": "throttle"}, *skipped]
 
 
 def constant(request):
     """A loop that never reacts: it is always throttled, degraded and scaled out."""
     observation = request["observation"]
-    return {"actions": always_on(observation) + ([] if observation["key_share"] else [{"remedy": "scale_up"}])}
+    return {"actions": always_on(observation) + ([] if observation["key_share"] else [{"remediation": "scale_up"}])}
 
 
 def reflex(request):
     """A loop without memory. It adds to `constant` that sick and dead nodes leave service."""
     observation = request["observation"]
-    actions = always_on(observation) + [{"remedy": "quarantine", "subject": name} for name in observation["dead"]]
+    actions = always_on(observation) + [{"remediation": "quarantine", "subject": name} for name in observation["dead"]]
     has_bad_disk = observation["dependency_failures"].get(request["node"], 0) > 0.5
     if observation["foreign_cpu"] > 0.8 or has_bad_disk or observation["link_excess"] > 0.1:
-        actions.append({"remedy": "quarantine"})
+        actions.append({"remediation": "quarantine"})
     elif observation["out_of_service"]:
-        actions.append({"remedy": "release"})
+        actions.append({"remediation": "release"})
     elif not observation["key_share"]:
-        actions.append({"remedy": "scale_up"})
+        actions.append({"remediation": "scale_up"})
     return {"actions": actions}
 
 
@@ -47,21 +47,21 @@ def switch_off(request):
     observation = request["observation"]
     is_isolated = not observation["link_loss"] and not observation["link_latency"]
     if is_isolated or observation["link_excess"] > SWITCH_OFF_LOSS:
-        return {"actions": [*always_on(observation), {"remedy": "restart"}]}
+        return {"actions": [*always_on(observation), {"remediation": "restart"}]}
     return reflex(request)
 
 
 def random_member(request):
     """A cluster loop that applies any remediation to any member in every cycle."""
     members = [name for name, each in request["observation"]["members"].items() if each["role"] != "spare"]
-    member, remedy = divmod(request["random"], len(CLUSTER_REMEDIES))
-    return {"actions": [{"remedy": CLUSTER_REMEDIES[remedy], "subject": members[member % len(members)]}]}
+    member, remediation = divmod(request["random"], len(CLUSTER_REMEDIATIONS))
+    return {"actions": [{"remediation": CLUSTER_REMEDIATIONS[remediation], "subject": members[member % len(members)]}]}
 
 
 def churn(request):
     """A cluster loop that keeps replacing voters, whether or not they are healthy."""
     voters = [name for name, each in request["observation"]["members"].items() if each["role"] == "voter"]
-    return {"actions": [{"remedy": "replace", "subject": voters[request["random"] % len(voters)]}]}
+    return {"actions": [{"remediation": "replace", "subject": voters[request["random"] % len(voters)]}]}
 
 
 policy = globals()[sys.argv[1]]

@@ -23,5 +23,5 @@ faults:
   - {at: 5s, for: 15s, crash: n4}
 expect:
   - safety
-  - {measure: lessons_missing, at_most: 0}
+  - {measure: stale_experience, at_most: 0}
   - {measure: healing_bytes, at_most: 2000000}

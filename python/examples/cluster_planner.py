@@ -13,11 +13,11 @@ restarted = set()
 
 
 def plan(request):
-    safe = [remedy for remedy in request["remedies"] if remedy not in request["unsafe"]]
+    safe = [remediation for remediation in request["remediations"] if remediation not in request["unsafe"]]
     if request["cause"] == "member_down" and "restart" in safe and request["subject"] not in restarted:
         restarted.add(request["subject"])
-        return {"remedy": "restart"}
-    return {"remedy": safe[0]} if safe else {"wait": 1}
+        return {"remediation": "restart"}
+    return {"remediation": safe[0]} if safe else {"wait": 1}
 
 
 for line in sys.stdin:

@@ -10,7 +10,7 @@ MAX_SILENCE = 2
 MAX_SYNC_TIME = 0.1
 
 
-def remedy(sensors, is_leader):
+def remediation(sensors, is_leader):
     has_slow_disk = sensors["sync_time"] > MAX_SYNC_TIME
     if is_leader and (has_slow_disk or sensors["slowness"] > 2 or sensors["foreign_cpu"] > 0.8):
         return "transfer_leadership"
@@ -22,9 +22,9 @@ def remedy(sensors, is_leader):
 for line in sys.stdin:
     cluster = json.loads(line)["observation"]
     actions = [
-        {"remedy": chosen, "subject": name}
+        {"remediation": chosen, "subject": name}
         for name, member in cluster["members"].items()
-        if member["role"] != "spare" and (chosen := remedy(member["sensors"], name == cluster["leader"]))
+        if member["role"] != "spare" and (chosen := remediation(member["sensors"], name == cluster["leader"]))
     ]
     # The cluster runs one remediation at a time.
     print(json.dumps({"actions": actions[:1]}), flush=True)

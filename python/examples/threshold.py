@@ -20,12 +20,12 @@ def plan(request):
     if not is_affected or is_false_alarm:
         return {"wait": 1}
     # A restart loses the node's clients for a while, so this planner never chooses it.
-    for remedy in request["remedies"]:
-        if remedy == "restart" or remedy == "throttle" and not is_slow:
+    for remediation in request["remediations"]:
+        if remediation == "restart" or remediation == "throttle" and not is_slow:
             continue
-        if remedy in MOVES_KEYS and (observation["peer_load"] > 0.7 or request["cause"] == "cpu_saturation"):
+        if remediation in MOVES_KEYS and (observation["peer_load"] > 0.7 or request["cause"] == "cpu_saturation"):
             continue
-        return {"remedy": remedy}
+        return {"remediation": remediation}
     return {"wait": 1}
 
 

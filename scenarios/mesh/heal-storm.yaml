@@ -21,6 +21,6 @@ faults:
   - {at: 20s, for: 60s, power: [n2, n4, n6, n8, n10, n12]}
 expect:
   - safety
-  - {measure: remedies, at_most: 0}
-  - {measure: hand_over_time, at_most: 50s}
-  - {measure: hand_overs, at_least: 3}
+  - {measure: remediations, at_most: 0}
+  - {measure: time_to_alert, at_most: 50s}
+  - {measure: alerts, at_least: 3}

@@ -2,11 +2,11 @@ import FaultlineCommand
 import FaultlineControlLoop
 import FaultlineIncludedPrograms
 
-struct MoveKeysFirst: RemedyPlanner {
+struct MoveKeysFirst: RemediationPlanner {
   let name = "move_keys_first"
 
   func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-    .act(question.remedies.contains(.failover) ? .failover : question.remedies[0])
+    .act(question.remediations.contains(.failover) ? .failover : question.remediations[0])
   }
 }
 

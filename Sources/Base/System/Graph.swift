@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import Foundation
 
 /// An undirected graph parsed from GraphML or from an edge list with two nodes and an optional weight per line.

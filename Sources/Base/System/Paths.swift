@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import Foundation
 
 /// Resolves the paths in a scenario's command lines, each an executable followed by its arguments.

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import Synchronization
 
 /// The host access granted to a scenario with untrusted content: it may read the listed paths, and may not start

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import Foundation
 
 /// Secret values from the environment, env files and secret files, which must not appear in artifacts.

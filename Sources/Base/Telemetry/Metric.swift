@@ -15,7 +15,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     mapekIncidentsOpen, timeToDetect, timeToRecover
   case crdtSyncs, crdtSyncDuration, crdtChanges, crdtSize
   case requestDuration, refusals, connectionsOpen, spansDropped
-  case svidExpiry, svidRenewalDuration, svidsIssued, identityCallsFailed, peersRefused, identityRemedies,
+  case svidExpiry, svidRenewalDuration, svidsIssued, identityCallsFailed, peersRefused, identityRemediations,
     bundleSequence
   case raftIsVoter, raftIsLeader, mapekRefusals, mapekAlerts
 
@@ -144,7 +144,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .raftIsLeader: ("raft_is_leader", .gauge, [], "With healing: 1 if the server is the leader.")
     case .mapekRefusals:
       ("mapek_refused_actions", .counter, ["action_type"], "Unsafe requests of a planner that were refused.")
-    case .mapekAlerts: ("mapek_alerts", .counter, ["cause"], "Incidents that were handed over to an operator.")
+    case .mapekAlerts: ("mapek_alerts", .counter, ["cause"], "Incidents for which an operator was alerted.")
     case .timeToDetect:
       (
         "self_healing_mttd_seconds", .histogram, [],
@@ -183,8 +183,8 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
         "spiffe_authentication_failures", .counter, ["reason"],
         "Decisions to reject a peer. One decision can apply to many messages."
       )
-    case .identityRemedies:
-      ("spiffe_remedies", .counter, ["remedy"], "Remediation actions started by an agent's control loop.")
+    case .identityRemediations:
+      ("spiffe_remediations", .counter, ["remediation"], "Remediation actions started by an agent's control loop.")
     case .bundleSequence: ("spiffe_bundle_sequence", .gauge, [], "The sequence number of the agent's trust bundle.")
     case .crdtSize: ("crdt_state_size_bytes", .gauge, [], "The encoded size of the replica's state.")
     }

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineConsole
-import FaultlineLanguage
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem

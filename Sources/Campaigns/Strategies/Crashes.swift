@@ -1,8 +1,8 @@
+import FaultlineConfiguration
 import FaultlineConsole
 import FaultlineEngine
 import FaultlineExecutor
 import FaultlineFuzzer
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineRunner

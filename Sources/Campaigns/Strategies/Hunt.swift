@@ -1,7 +1,7 @@
+import FaultlineConfiguration
 import FaultlineConsole
 import FaultlineExecutor
 import FaultlineFuzzer
-import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses

@@ -13,15 +13,16 @@ extension HuntReport.Profile {
       return Part(node: key[0], phase: key[1], cpuNs: sum.cpuNs, calls: sum.calls, starts: sum.starts)
     }
     let share = HumanFormat.percent(100 * Double(largest.cpuNs) / Double(total(usage).cpuNs))
-    let (subject, remedy) = largest.phase.advice
+    let (subject, remediation) = largest.phase.advice
     self.init(
-      parts: parts.sorted { $0.cpuNs > $1.cpuNs }, advice: "\(subject) took \(share) of the CPU time. \(remedy)")
+      parts: parts.sorted { $0.cpuNs > $1.cpuNs },
+      advice: "\(subject) took \(share) of the CPU time. \(remediation)")
   }
 }
 
 extension CPUPhase {
   /// The name of the phase as the subject of a sentence, and how a user can make the phase cheaper.
-  fileprivate var advice: (subject: String, remedy: String) {
+  fileprivate var advice: (subject: String, remediation: String) {
     switch self {
     case .sandbox:
       ("Creating sandboxes", "Use a longer `duration`, so that each run has time for more faults.")

@@ -1,7 +1,7 @@
 import FaultlineArtifacts
+import FaultlineConfiguration
 import FaultlineConsole
 import FaultlineExecutor
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineRunner

@@ -1,6 +1,6 @@
 import FaultlineArtifacts
+import FaultlineConfiguration
 import FaultlineConsole
-import FaultlineLanguage
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineStore

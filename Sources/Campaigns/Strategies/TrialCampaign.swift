@@ -1,7 +1,7 @@
 import FaultlineArtifacts
+import FaultlineConfiguration
 import FaultlineConsole
 import FaultlineHTML
-import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses

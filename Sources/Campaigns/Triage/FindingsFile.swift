@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineFuzzer
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineText

@@ -1,5 +1,5 @@
-import FaultlineGroups
 import FaultlineHealing
+import FaultlineIncidents
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineScenarios

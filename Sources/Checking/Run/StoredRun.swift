@@ -1,5 +1,5 @@
 import FaultlineCompression
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineSystem
 
 /// Collects the parts of a Compose project that Faultline does not honor, each with its service and line.

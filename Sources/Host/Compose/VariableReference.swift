@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineSystem
 
 /// A placeholder for the value of a variable in a scenario.

@@ -1,5 +1,5 @@
 import FaultlineEngine
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives

@@ -1,6 +1,6 @@
 import CFaultlineTracer
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 import Foundation

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import Foundation
 
 /// A regular expression for program output. `^` and `$` match at line boundaries.

@@ -64,23 +64,23 @@ struct AlertsCommand: AsyncParsableCommand {
     Interruption.listen()
     let engine = try RuleEngine(path: rules, shortenedBy: shorten ?? 1) { Interruption.isRequested }
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
-    for file in files { _ = try rehearsal(of: file) }
+    for file in files { _ = try evaluation(of: file) }
     let runs = PlannedRun.all(files, seed: nil, seeds: seeds?.seeds)
     let store = out.map(RunStore.init)
     let runsPerFile = runs.count / files.count
     try store?.prepare()
     let display = ProgressDisplay(isOn: !quiet, runs: UInt64(runs.count))
     defer { display.clear() }
-    var scenarios = files.map { (name: $0.scenario.name, runs: [RehearsedRun]()) }
+    var scenarios = files.map { (name: $0.scenario.name, runs: [RunAlerts]()) }
     let stop = try Executor().run(runs.indices, threads: jobs.count) { index, _ in
-      try rehearse(runs[index], engine, index % runsPerFile == 0 ? store : nil, display)
+      try evaluate(runs[index], engine, index % runsPerFile == 0 ? store : nil, display)
     } observe: { run, index in
       scenarios[index / runsPerFile].runs.append(run)
       return true
     }
     guard stop == .complete else { throw ExitCode.interrupted }
     display.clear()
-    let report = RehearsalReport(scenarios, engine.rules)
+    let report = AlertReport(scenarios, engine.rules)
     if format == .json {
       try Terminal.write(JSONText.document(report, .indented))
     } else {
@@ -89,12 +89,12 @@ struct AlertsCommand: AsyncParsableCommand {
     if !report.isConclusive { throw ExitCode(Verdict.inconclusive.exitCode) }
   }
 
-  private func rehearsal(of file: ScenarioFile) throws -> Rehearsal {
-    try Rehearsal(file.scenario, path: file.path, shortenedBy: shorten)
+  private func evaluation(of file: ScenarioFile) throws -> AlertEvaluation {
+    try AlertEvaluation(file.scenario, path: file.path, shortenedBy: shorten)
   }
 
-  private func rehearse(_ planned: PlannedRun, _ engine: RuleEngine, _ store: RunStore?, _ display: ProgressDisplay)
-    throws -> RehearsedRun
+  private func evaluate(_ planned: PlannedRun, _ engine: RuleEngine, _ store: RunStore?, _ display: ProgressDisplay)
+    throws -> RunAlerts
   {
     let start = ContinuousClock.now
     let keep = store.map { store in
@@ -111,6 +111,7 @@ struct AlertsCommand: AsyncParsableCommand {
       }
     }
     defer { display.finishRun() }
-    return try rehearsal(of: planned.file).perform(seed: planned.seed, engine, progress: display.follow, keep: keep)
+    return try evaluation(of: planned.file).perform(
+      seed: planned.seed, engine, progress: display.follow, keep: keep)
   }
 }

@@ -1,9 +1,9 @@
 import ArgumentParser
+import FaultlineConfiguration
 import FaultlineConsistency
 import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking
-import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlineSystem

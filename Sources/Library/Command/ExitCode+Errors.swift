@@ -1,6 +1,6 @@
 import ArgumentParser
+import FaultlineConfiguration
 @_exported import FaultlineConsole
-import FaultlineLanguage
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineSystem

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineProcesses
 import FaultlineScenarioLanguage
 import FaultlineScenarios

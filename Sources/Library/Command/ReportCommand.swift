@@ -1,9 +1,9 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineCompression
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineHTML
-import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRecordings

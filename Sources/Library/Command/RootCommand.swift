@@ -1,6 +1,6 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineLanguage
+import FaultlineConfiguration
 
 /// The top-level `faultline` command. This module parses arguments and prints results.
 struct RootCommand: AsyncParsableCommand {

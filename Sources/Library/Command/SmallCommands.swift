@@ -1,6 +1,6 @@
 import ArgumentParser
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios

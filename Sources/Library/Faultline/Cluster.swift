@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineHosted
-import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives

@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineHosted
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios

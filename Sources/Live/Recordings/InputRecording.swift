@@ -1,6 +1,6 @@
 import FaultlineCompression
+import FaultlineConfiguration
 import FaultlineHealing
-import FaultlineLanguage
 import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives

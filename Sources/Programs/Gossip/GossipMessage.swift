@@ -8,7 +8,7 @@ public struct GossipMessage: WireMessage, Hashable {
 
   public init(rumors: [UInt64]) { self.rumors = rumors }
 
-  public static let kinds: [StaticString] = ["Rumours"]
+  public static let kinds: [StaticString] = ["Rumors"]
   public var kind: UInt8 { 0 }
   public var wireSize: Int { 4 + 8 * rumors.count }
 
@@ -53,7 +53,7 @@ public struct RumorSource: RequestSource {
 
     public var name: StaticText { "begin" }
     public var arguments: [(name: StaticText, value: Value)] {
-      [("rumour", .integer(Int64(clamping: number)))]
+      [("rumor", .integer(Int64(clamping: number)))]
     }
     public func fold(into digest: inout Digest) { digest.fold(number) }
   }

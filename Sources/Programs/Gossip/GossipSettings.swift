@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -73,5 +73,5 @@ extension GossipChecker: ProgramChecker {
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
     [.spreadTime(spreads, live, until: end), Figures(.lostChanges, [Double(lostRumors)])]
   }
-  package static var spreadTerms: SpreadTerms { SpreadTerms(item: "rumour") }
+  package static var spreadTerms: SpreadTerms { SpreadTerms(item: "rumor") }
 }

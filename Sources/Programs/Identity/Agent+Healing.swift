@@ -7,7 +7,7 @@ import FaultlineTelemetry
 extension Agent {
   /// The state of the agent's self-healing (MAPE-K) control loop, including the remediations in progress.
   struct Healing {
-    fileprivate typealias Action = (ticket: Ticket, attempt: Int, remedy: Remedy, stolen: SymbolicSVID?)
+    fileprivate typealias Action = (ticket: Ticket, attempt: Int, remediation: Remediation, stolen: SymbolicSVID?)
 
     fileprivate var loop: StandardLoop
     fileprivate var loopEffects = Outbox<LoopEffect>()
@@ -18,7 +18,7 @@ extension Agent {
     /// The end time of each peer's quarantine.
     fileprivate(set) var quarantined: [NodeID: UnixTime] = [:]
     /// The remediations that the agent started while handling its most recent input.
-    fileprivate(set) var startedRemediations: [Remedy] = []
+    fileprivate(set) var startedRemediations: [Remediation] = []
 
     init(loop: StandardLoop) { self.loop = loop }
 
@@ -35,8 +35,8 @@ extension Agent {
     mutating func succeeded(_ call: Call, at now: Instant) {
       func isDone(_ action: Action) -> Bool {
         switch call.kind {
-        case .issue: action.remedy == .renew
-        case .attest, .prove: action.remedy == .reattest
+        case .issue: action.remediation == .renew
+        case .attest, .prove: action.remediation == .reattest
         case .report: action.stolen?.serial == call.value
         default: false
         }
@@ -71,8 +71,8 @@ extension Agent {
     healing?.observe(Series(.attestation, id), isGood: isAttested, at: context.monotonic)
     while let loopEffect = healing?.loopEffects.popFirst() {
       switch loopEffect {
-      case .perform(let ticket, let remedy, let subject, let attempt):
-        perform((ticket, attempt, remedy, nil), subject, &context)
+      case .perform(let ticket, let remediation, let subject, let attempt):
+        perform((ticket, attempt, remediation, nil), subject, &context)
       case .abandon(let ticket): healing?.actions.removeAll { $0.ticket == ticket }
       case .setTimer(let after): effects.append(.setTimer(Self.loopTimer, after: after))
       case .report(let report): if context.telemetry { trace(report, &effects) }
@@ -83,7 +83,7 @@ extension Agent {
 
   private mutating func perform(_ action: Healing.Action, _ subject: NodeID, _ context: inout StepContext) {
     var action = action
-    switch action.remedy {
+    switch action.remediation {
     case .renew: persisted.workload?.renewAt = 0
     case .reattest: beginAttestation(&context)
     case .revoke:
@@ -99,8 +99,8 @@ extension Agent {
       healing?.observe(Series(.trust, subject), isGood: true, at: context.monotonic)
       healing?.complete(action, .done, at: context.monotonic)
     }
-    healing?.startedRemediations.append(action.remedy)
-    guard action.remedy != .quarantine else { return }
+    healing?.startedRemediations.append(action.remediation)
+    guard action.remediation != .quarantine else { return }
     healing?.actions.append(action)
     backoffUntil = .zero
   }
@@ -113,8 +113,8 @@ extension Agent {
     case .diagnosed(let id, let cause, let subject):
       effects.report(.start(span(id, subject)))
       effects.report(.annotate(span(id, subject), "incident.cause", .text(cause.label)))
-    case .began(_, let remedy, _, _):
-      effects.report(.add(SeriesKey(.identityRemedies, remedy.label)))
+    case .began(_, let remediation, _, _):
+      effects.report(.add(SeriesKey(.identityRemediations, remediation.label)))
     case .closed(let id, _, let subject, _): effects.report(.end(span(id, subject), .ok))
     default: break
     }

@@ -18,11 +18,11 @@ extension Cause {
   static var trustViolation: Cause { Cause(10, "trust_violation") }
 }
 
-extension Remedy {
+extension Remediation {
   /// Identity remediations: renew this node's SVID, re-attest this node, or revoke the SVID that a peer presented.
-  static var renew: Remedy { Remedy(6, "renew") }
-  static var reattest: Remedy { Remedy(7, "reattest") }
-  static var revoke: Remedy { Remedy(8, "revoke") }
+  static var renew: Remediation { Remediation(6, "renew") }
+  static var reattest: Remediation { Remediation(7, "reattest") }
+  static var revoke: Remediation { Remediation(8, "revoke") }
 }
 
 extension ManagedSystem {
@@ -32,7 +32,7 @@ extension ManagedSystem {
       Sensor(.validity, "validity", .expiryNear), Sensor(.attestation, "attestation", .revocation),
       Sensor(.trust, "trust", .trustViolation),
     ],
-    remedies: [.quarantine, .renew, .reattest, .revoke],
+    remediations: [.quarantine, .renew, .reattest, .revoke],
     playbook: [
       Entry(.expiryNear, [.renew, .reattest]), Entry(.revocation, [.reattest]),
       Entry(.trustViolation, [.revoke, .quarantine]),

@@ -1,7 +1,7 @@
 import FaultlineCertificates
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineIdentity
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineScenarios

@@ -46,7 +46,7 @@ struct IssuanceChecker: Checker {
   /// The time each agent started waiting for its workload's SVID renewal.
   private var waiting: [Instant?]
   private var renewals: [(at: Instant, took: Nanoseconds)] = []
-  private var remedies: [Remedy: Double] = [:]
+  private var remediations: [Remediation: Double] = [:]
 
   init(_ agents: [Agent]) {
     serials = agents.map { _ in nil }
@@ -88,7 +88,9 @@ struct IssuanceChecker: Checker {
         changes.append(Change(command: command, index: index, at: now))
       }
     } else {
-      for remedy in program.agent?.healing?.startedRemediations ?? [] { remedies[remedy, default: 0] += 1 }
+      for remediation in program.agent?.healing?.startedRemediations ?? [] {
+        remediations[remediation, default: 0] += 1
+      }
       if let serial = program.agent?.persisted.workload?.svid.serial, serial > serials[process] ?? 0 {
         if let since = waiting[process].take() { renewals.append((now, now - since)) }
         serials[process] = serial
@@ -124,8 +126,8 @@ struct IssuanceChecker: Checker {
       Figures(
         .renewalTime, renewals.map { Double($0.took.count) }, unfinished: open.map { Double((end - $0).count) }),
       Figures(.revocations, [Double(changes.count(where: \.isRevocation))]),
-      Figures(.reattestations, [remedies[.reattest] ?? 0]),
-      Figures(.peerQuarantines, [remedies[.quarantine] ?? 0]),
+      Figures(.reattestations, [remediations[.reattest] ?? 0]),
+      Figures(.peerQuarantines, [remediations[.quarantine] ?? 0]),
     ]
   }
 }

@@ -89,7 +89,7 @@ struct CoordinatorRepair: Sendable {
     while let output = healer.outputs.popFirst() {
       events.append(output)
       if trace.isOn { tracer.record(output, of: healer, at: now, &telemetry) }
-      let span = tracer.remediation?.span
+      let span = tracer.activeRemediation?.span
       switch output {
       case .decide(let decision):
         guard case .accepted(let index) = raft.propose(decision.bytes, &actions) else {
@@ -121,11 +121,11 @@ extension HealingSettings {
     settings.interval = max(
       min(Self.maxRepairInterval, silence / Self.minCyclesBeforeReplacement), rules.timing.heartbeat)
     // The policy of a mesh knows only the causes of a mesh, so it is not asked about the group.
-    let isPassive = loop.policy == .none || !loop.system.remedies.contains(where: loop.remedies.contains)
+    let isPassive = loop.policy == .none || !loop.system.remediations.contains(where: loop.remediations.contains)
     if isPassive || replaceAfter == nil { settings.loop.policy = .none }
     // The nodes' own loops already restart nodes.
     for index in settings.loop.system.playbook.indices {
-      settings.loop.system.playbook[index].remedies.removeAll { ![.replace, .remove, .addVoter].contains($0) }
+      settings.loop.system.playbook[index].remediations.removeAll { ![.replace, .remove, .addVoter].contains($0) }
     }
     for (index, sensor) in settings.loop.system.sensors.enumerated() {
       settings.loop.system.sensors[index].limit =

@@ -176,9 +176,11 @@ package struct Dependencies: Sendable {
   }
 
   /// Applies or revokes the `degrade` or `reweight` remediation for every dependency hosted on `subject`.
-  mutating func set(_ remedy: Remedy, on subject: NodeID, to isInForce: Bool) {
+  mutating func set(_ remediation: Remediation, on subject: NodeID, to isInForce: Bool) {
     for each in health where each.target.subject == subject {
-      change(each.target) { if remedy == .degrade { $0.isSkipped = isInForce } else { $0.isAvoided = isInForce } }
+      change(each.target) {
+        if remediation == .degrade { $0.isSkipped = isInForce } else { $0.isAvoided = isInForce }
+      }
     }
   }
 

@@ -106,7 +106,9 @@ package struct Healing: Sendable {
     }
   }
 
-  func isInForce(_ remedy: Remedy) -> Bool { loop.incidents.contains { $0.inForce.contains(remedy) } }
+  func isInForce(_ remediation: Remediation) -> Bool {
+    loop.incidents.contains { $0.inForce.contains(remediation) }
+  }
 
   mutating func turn(at now: Instant, _ context: LoopContext) { loop.cycle(at: now, context, &loopEffects) }
 
@@ -217,13 +219,13 @@ package struct Healing: Sendable {
         .text(loop.incidents.map { "\($0.cause.summary) of \($0.subject.name)" }.joined(separator: ", "))
       ),
       (
-        "council",
+        "coordinator",
         (isCoordinator ? coordinators : nil).map {
           $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)")
         }
           ?? .word("no member")
       ),
-      ("lessons", .number(UInt64(experienceReplica.sharedExperience.known.entries.reduce(0) { $0 + $1.count }))),
+      ("experience", .number(UInt64(experienceReplica.sharedExperience.known.entries.reduce(0) { $0 + $1.count }))),
     ]
   }
 }

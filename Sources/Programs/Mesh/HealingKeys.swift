@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
@@ -23,9 +23,9 @@ extension MeshSettings {
 extension HealingSettings {
   static func keys(_ nodes: [String]) -> Section<HealingSettings> {
     let time = Format<Nanoseconds>.duration(.milliseconds(1) ... .seconds(86_400))
-    let limit = Section("The per-node rate limit for restarts, failovers and quarantines.", RemedyLimit()) {
+    let limit = Section("The per-node rate limit for restarts, failovers and quarantines.", RemediationLimit()) {
       Key(
-        "remediations", \.remedies, .integer(1...1_000),
+        "remediations", \.remediations, .integer(1...1_000),
         "The maximum number of restarts, failovers and quarantines of one node in six hours.")
     }
     let storm = Section(
@@ -90,7 +90,7 @@ extension HealingSettings {
         documented: "`none`, `guarded`, `experience`, `oracle`, `{always: [throttle]}`",
         \.loop.policy, \.command)
       Key(
-        "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
+        "decision_latency", \.loop.decisionLatency, .duration(upTo: .seconds(86_400)),
         "The virtual time that each policy decision takes. Does not apply to `none`.")
       Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page(
         "reference/healing.md#limiting-disruption"
@@ -100,9 +100,11 @@ extension HealingSettings {
         "reference/healing.md#limiting-disruption"
       )
       .otherwise("`none`").listing(storm)
-      Key("remediations", \.loop.remedies, .remedies(of: .mesh), "The remediation actions that nodes may use.")
-        .otherwise(
-          "all")
+      Key(
+        "remediations", \.loop.remediations, .remediations(of: .mesh), "The remediation actions that nodes may use."
+      )
+      .otherwise(
+        "all")
       Key(
         "healthy_period", \.loop.healthyPeriod, time,
         "How long a node must be healthy before it returns to service.")

@@ -31,7 +31,7 @@ extension Mesh {
     if coordinators.contains(id) || recovered.hasRaftState { startReplica(recovered, &context) }
     if recovered.restarts > 0 {
       serving.throttle()
-      healing.slowStartUntil = now + healing.settings.loop.remedyTimeout
+      healing.slowStartUntil = now + healing.settings.loop.remediationTimeout
     }
     // The first cycle starts at a random time, so that the loops of different nodes do not run at the same time.
     let phase = context.choose(
@@ -157,8 +157,8 @@ extension Mesh {
       experience: healing.experienceReplica.experience, isDecider: decides(at: now),
       isOutOfService: registry[id] != .serving && registry[id] != .spare && !healing.isLeaving,
       outOfService: registry.deviations.isEmpty ? [] : registry.deviations.map(\.node))
-    if !freeSpares.isEmpty { context.possible.insert(RemedySet(.scaleUp)) }
-    if dependencies?.value.cached.isEmpty == false { context.possible.insert(RemedySet(.clearCache)) }
+    if !freeSpares.isEmpty { context.possible.insert(RemediationSet(.scaleUp)) }
+    if dependencies?.value.cached.isEmpty == false { context.possible.insert(RemediationSet(.clearCache)) }
     context.isNeeded = context.isOutOfService && areNeighborsOverloaded
     return context
   }

@@ -20,8 +20,8 @@ extension Scenario.Measure {
   package static let incidentsOpen = Scenario.Measure(
     "incidents_open", .count,
     "The number of incidents still open at the end of the run, at least a minute after their cause ended.")
-  package static let lessonsMissing = Scenario.Measure(
-    "lessons_missing", .count,
+  package static let staleExperience = Scenario.Measure(
+    "stale_experience", .count,
     "The number of live nodes that lacked updates to the shared remediation statistics at the end of the run.")
   package static let falseDeathsOfHealthy = Scenario.Measure(
     "false_deaths_of_healthy", .count,
@@ -29,13 +29,13 @@ extension Scenario.Measure {
   package static let falseDeathsAtHealthy = Scenario.Measure(
     "false_deaths_at_healthy", .count,
     "The number of times a node declared a live node dead although no fault affected either in the previous 30 s.")
-  package static let remediesPerIncident = Scenario.Measure(
-    "remedies_per_incident", .count, "The number of remediation actions per diagnosed fault.")
-  package static let repeatedRemedies = Scenario.Measure(
-    "repeated_remedies", .count,
+  package static let remediationsPerIncident = Scenario.Measure(
+    "remediations_per_incident", .count, "The number of remediation actions per diagnosed fault.")
+  package static let repeatedRemediations = Scenario.Measure(
+    "repeated_remediations", .count,
     "The number of remediation actions that repeated an earlier action on the same node.")
-  package static let handOverTime = Scenario.Measure(
-    "hand_over_time", .duration, "The time from the beginning of a fault until an operator was first alerted.")
+  package static let timeToAlert = Scenario.Measure(
+    "time_to_alert", .duration, "The time from the beginning of a fault until an operator was first alerted.")
   package static let degradedAnswers = Scenario.Measure(
     "degraded_answers", .count,
     "The number of responses sent without upstream data or a durable log record. They count as successes for "

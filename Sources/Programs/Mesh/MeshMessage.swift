@@ -24,7 +24,10 @@ public enum MeshMessage: WireMessage, Hashable {
 
   public static let kinds: [StaticString] =
     ["Hello"] + FaultlineRouting.Message.kinds + Membership.Message.kinds
-    + ["Ask", "Answer", "Refusal", "Council", "Proposal", "Call", "Registry", "Lessons", "Learned", "Dependency"]
+    + [
+      "Ask", "Answer", "Refusal", "Coordinator", "Proposal", "Call", "Registry", "Experience", "ExperienceAck",
+      "Dependency",
+    ]
 
   public var kind: UInt8 {
     switch self {
@@ -155,7 +158,7 @@ public enum MeshRecord: StoredRecord, Hashable {
     public let at: Instant
     /// The raw value of the `Cause` that led to the restart.
     public let cause: UInt8
-    /// The times of earlier restarts that still count toward the `RemedyLimit`.
+    /// The times of earlier restarts that still count toward the `RemediationLimit`.
     public var earlier: [Instant] = []
   }
 

@@ -1,7 +1,7 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
-import FaultlineLanguage
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePolicies
@@ -116,8 +116,8 @@ extension MeshSettings: ProgramSettings {
     "mesh", faults: [Leave.self], operationsKey: "mesh.requests", heals: true,
     measures: [
       .spreadTime, .detectionTime, .falseDeaths, .diagnosisTime, .healTime, .healRate, .falseAlarms, .wrongActions,
-      .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
-      .falseDeathsAtHealthy, .remedies, .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime,
+      .thrash, .incidentsOpen, .staleExperience, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
+      .falseDeathsAtHealthy, .remediations, .remediationsPerIncident, .repeatedRemediations, .alerts, .timeToAlert,
       .degradedAnswers, .responseTime, .spareTime, .utility, .harm, .benefit, .utilityLost, .leaderChanges,
       .elections, .electionTime, .splitVote, .failoverTime, .membershipChanges,
       .membershipChangesOpen,
@@ -268,12 +268,13 @@ extension MeshSettings: PolicySettings {
 
   package var scoreReferences: ScoreReferences? {
     guard rate != nil else { return nil }
-    let isUseful: KeyValuePairs<Remedy, Bool> = [
+    let isUseful: KeyValuePairs<Remediation, Bool> = [
       .throttle: usesResources, .degrade: dependencies != nil, .scaleUp: healing?.spares.isEmpty == false,
     ]
-    var combinations: [[Remedy]] = [[]]
-    for (remedy, isUseful) in isUseful where isUseful && healing?.loop.remedies.contains(remedy) != false {
-      combinations += combinations.map { $0 + [remedy] }
+    var combinations: [[Remediation]] = [[]]
+    for (remediation, isUseful) in isUseful
+    where isUseful && healing?.loop.remediations.contains(remediation) != false {
+      combinations += combinations.map { $0 + [remediation] }
     }
     var references = ScoreReferences(policyKey: "cluster.mesh.healing.policy", included: Policy.included)
     references.fixed = combinations.dropFirst().map(Policy.always)

@@ -91,7 +91,7 @@ extension Mesh {
       case .began(_, _, _, let incident):
         strategies +=
           healing.loop.incidents.first { $0.id == incident }.map {
-            ManagedSystem.mesh[$0.cause].remedies.count
+            ManagedSystem.mesh[$0.cause].remediations.count
           } ?? 1
       case .checked, .threshold: hasLearned = true
       default: break
@@ -121,8 +121,8 @@ extension Mesh {
   /// span for each link of a large mesh would hide the incident.
   mutating func traceIncident(_ report: Report, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch report {
-    case .began(let ticket, let remedy, let subject, _):
-      trace.actions[ticket] = IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loopNumber)
+    case .began(let ticket, let remediation, let subject, _):
+      trace.actions[ticket] = IncidentTracer.span(of: ticket, remediation, on: subject, loop: Self.loopNumber)
     case .ended(let ticket, _, _, _, _): trace.actions[ticket] = nil
     // The spans of the cycle have the measurements.
     case .observed: return
@@ -151,11 +151,13 @@ extension Mesh {
     switch report {
     case .diagnosed(let id, _, _):
       effects.report(.link(IncidentTracer.span(of: id, loop: Self.loopNumber), to: .key(span(.analyze))))
-    case .began(let ticket, let remedy, let subject, _):
+    case .began(let ticket, let remediation, let subject, _):
       effects.report(
-        .link(span(.execute), to: .key(IncidentTracer.span(of: ticket, remedy, on: subject, loop: Self.loopNumber)))
+        .link(
+          span(.execute), to: .key(IncidentTracer.span(of: ticket, remediation, on: subject, loop: Self.loopNumber))
+        )
       )
-      effects.report(.annotate(span(.execute), "mape_k.action_type", .text(remedy.label)))
+      effects.report(.annotate(span(.execute), "mape_k.action_type", .text(remediation.label)))
     default: break
     }
   }

@@ -14,8 +14,8 @@ extension HealingSettings {
   /// latency and with all remediations available.
   mutating func install(_ oracle: Oracle) {
     loop.policy = Policy(oracle)
-    loop.thinkingTime = .zero
-    loop.remedies = .all
+    loop.decisionLatency = .zero
+    loop.remediations = .all
     for interval in [\LoopSettings.healthyInterval, \.degradedInterval, \.criticalInterval, \.recoveringInterval] {
       loop[keyPath: interval] = .milliseconds(500)
     }
@@ -38,7 +38,7 @@ struct Oracle: LoopController {
     var idle = mesh
     idle.requests = nil
     idle.traffic = []
-    let faults = idle.recordingWithoutRemedies(scenario, seed: seed) { true }.map {
+    let faults = idle.recordingWithoutRemediations(scenario, seed: seed) { true }.map {
       FaultTruth.all(in: $0, nodes: mesh.topology.nodes, until: .never)
     }
     knowledge = Boxed(
@@ -57,8 +57,8 @@ struct Oracle: LoopController {
     let faults = model.faults(around: now)
     let placement = model.placement(under: faults, at: now)
     let wanted = model.workarounds(observation, under: faults, placement)
-    var commands = observation.active.filter { $0.remedy.isRevocable && !wanted.contains($0) }
-      .map { Command($0.remedy, $0.subject, revokes: true) }
+    var commands = observation.active.filter { $0.remediation.isRevocable && !wanted.contains($0) }
+      .map { Command($0.remediation, $0.subject, revokes: true) }
     commands += wanted
     if model.needsRestart(observation, under: faults, startedAt: startedAt, at: now) {
       return commands + [Command(.restart, node)]

@@ -57,10 +57,10 @@ struct SelfRestart: Sendable {
   }
 
   /// Returns the record of the pending restart for the next incarnation, which the caller must write as `token`.
-  mutating func beginWrite(_ token: WriteToken, limit: RemedyLimit?, at wall: Instant) -> MeshRecord.Restart {
+  mutating func beginWrite(_ token: WriteToken, limit: RemediationLimit?, at wall: Instant) -> MeshRecord.Restart {
     pending!.write = token
     var record = MeshRecord.Restart(at: wall, cause: pending!.cause.rawValue)
-    if let limit, let last { record.earlier = (last.earlier + [last.at]).suffix(limit.remedies - 1) }
+    if let limit, let last { record.earlier = (last.earlier + [last.at]).suffix(limit.remediations - 1) }
     return record
   }
 }

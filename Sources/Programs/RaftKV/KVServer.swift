@@ -131,7 +131,7 @@ package struct KVServer: Sendable {
     guard healing?.value.healer.outputs.isEmpty == false else { return false }
     while let command = healing?.value.nextCommand(&raft, &host.actions, &trace, &context, &effects) {
       // A command that cannot start is not queued. The loop checks its safeguards again in the next cycle.
-      _ = start(command, under: trace.remediation?.span, at: context.monotonic, &effects)
+      _ = start(command, under: trace.activeRemediation?.span, at: context.monotonic, &effects)
     }
     return true
   }

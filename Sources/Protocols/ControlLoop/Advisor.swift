@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
-/// A rate limit: a loop applies at most `remedies` disruptive remediations to one node within `window`.
-public struct RemedyLimit: Hashable, Sendable {
-  public package(set) var remedies = 3
+/// A rate limit: a loop applies at most `remediations` disruptive remediations to one node within `window`.
+public struct RemediationLimit: Hashable, Sendable {
+  public package(set) var remediations = 3
   public let window = Nanoseconds.seconds(6 * 3_600)
 
   package init() {}
@@ -26,43 +26,45 @@ public struct Question: Hashable, Sendable {
   public let cause: Cause
   public let subject: NodeID
   /// The candidate remediations, in the order in which `RulePlanner` lists them. Never empty.
-  public let remedies: [Remedy]
+  public let remediations: [Remediation]
   /// The measurements of the requesting node, set by the program that runs the loop.
   public var situation = Situation()
   /// The state of the consensus cluster that has the incident; nil in a mesh.
   public var cluster: ClusterView? { assessment?.value.cluster }
-  /// For each of `remedies` that a safeguard of the cluster would refuse, the reason.
-  public var unsafeRemedies: [Remedy: String] { assessment?.value.unsafeRemedies ?? [:] }
+  /// For each of `remediations` that a safeguard of the cluster would refuse, the reason.
+  public var unsafeRemediations: [Remediation: String] { assessment?.value.unsafeRemediations ?? [:] }
 
   private struct Assessment: Hashable, Sendable {
     let cluster: ClusterView
-    let unsafeRemedies: [Remedy: String]
+    let unsafeRemediations: [Remediation: String]
   }
   private var assessment: Boxed<Assessment>?
 
   /// Returns the question with the state of a cluster, and only the remediations that are possible in it.
-  package func assessed(in cluster: ClusterView, possible: [Remedy], unsafeRemedies: [Remedy: String]) -> Question {
+  package func assessed(in cluster: ClusterView, possible: [Remediation], unsafeRemediations: [Remediation: String])
+    -> Question
+  {
     var question = Question(
-      asker: asker, incident: incident, cause: cause, subject: subject, remedies: possible)
-    question.assessment = Boxed(Assessment(cluster: cluster, unsafeRemedies: unsafeRemedies))
+      asker: asker, incident: incident, cause: cause, subject: subject, remediations: possible)
+    question.assessment = Boxed(Assessment(cluster: cluster, unsafeRemediations: unsafeRemediations))
     return question
   }
 
   public init(
-    asker: NodeID, incident: Incident.ID, cause: Cause, subject: NodeID, remedies: [Remedy]
+    asker: NodeID, incident: Incident.ID, cause: Cause, subject: NodeID, remediations: [Remediation]
   ) {
-    precondition(!remedies.isEmpty, "a question must offer at least one remediation")
+    precondition(!remediations.isEmpty, "a question must offer at least one remediation")
     self.asker = asker
     self.incident = incident
     self.cause = cause
     self.subject = subject
-    self.remedies = remedies
+    self.remediations = remediations
   }
 }
 
 /// An advisor's response to a `Question`.
 public enum Advice: Hashable, Sendable {
-  case act(Remedy)
+  case act(Remediation)
   /// Every candidate remediation would be harmful. Retry after the given delay.
   case wait(Nanoseconds)
   /// Remediation is paused because an incident storm affects `nodes` nodes. Retry after the given delay.
@@ -70,19 +72,19 @@ public enum Advice: Hashable, Sendable {
 }
 
 extension LoopSettings {
-  func needsAdvice(on remedies: [Remedy], against cause: Cause) -> Bool {
-    system.checksRemedies || mayCauseStorm(remedies)
+  func needsAdvice(on remediations: [Remediation], against cause: Cause) -> Bool {
+    system.checksRemediations || mayCauseStorm(remediations)
       || policy != .playbook && cause.isFault
   }
 
   /// Returns how long an advisor takes to respond to `question`.
   func time(toAnswer question: Question) -> Nanoseconds {
-    max(thinkingTime, mayCauseStorm(question.remedies) ? storm?.window ?? .zero : .zero)
+    max(decisionLatency, mayCauseStorm(question.remediations) ? storm?.window ?? .zero : .zero)
   }
 
   /// Returns whether storm detection is enabled and the policy could choose a disruptive remediation.
-  func mayCauseStorm(_ remedies: [Remedy]) -> Bool {
-    storm != nil && remedies.contains(where: \.isDisruptive)
+  func mayCauseStorm(_ remediations: [Remediation]) -> Bool {
+    storm != nil && remediations.contains(where: \.isDisruptive)
   }
 }
 
@@ -118,12 +120,12 @@ public struct Advisor: Sendable {
   public var nextWake: Instant? { (pending.map(\.due) + observations.prefix(1).map(\.due)).min() }
 
   public mutating func take(_ observation: NodeObservation, _ settings: LoopSettings, at now: Instant) {
-    observations.append((observation, now + settings.thinkingTime))
+    observations.append((observation, now + settings.decisionLatency))
   }
 
   public mutating func take(_ question: Question, _ settings: LoopSettings, at now: Instant) {
     pending.append(Pending(question: question, due: now + settings.time(toAnswer: question)))
-    guard let storm = settings.storm, settings.mayCauseStorm(question.remedies) else { return }
+    guard let storm = settings.storm, settings.mayCauseStorm(question.remediations) else { return }
     affectedNodes.removeAll { $0.until < now }
     guard !affectedNodes.contains(where: { $0.node == question.subject }) else { return }
     affectedNodes.append(AffectedNode(node: question.subject, until: now + storm.window))
@@ -148,9 +150,9 @@ public struct Advisor: Sendable {
       // A recovered node returns to service regardless of the policy.
       let advice =
         question.cause.isFault
-        ? ask(at: now, experience, settings, draw) { try $0.plan(question, &$1) } : .act(question.remedies[0])
+        ? ask(at: now, experience, settings, draw) { try $0.plan(question, &$1) } : .act(question.remediations[0])
       guard let advice else { return nil }
-      guard now < pausedUntil, case .act(let remedy) = advice, remedy.isDisruptive else {
+      guard now < pausedUntil, case .act(let remediation) = advice, remediation.isDisruptive else {
         return (question, advice)
       }
       return (question, .pause(pausedUntil - now, nodes: affectedNodes.count))

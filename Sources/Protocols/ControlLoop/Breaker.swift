@@ -9,10 +9,10 @@ struct Breaker: Hashable, Sendable {
     case halfOpen(successes: UInt8)
   }
 
-  let remedy: Remedy
+  let remediation: Remediation
   private(set) var state: State = .closed(failures: 0)
 
-  init(_ remedy: Remedy) { self.remedy = remedy }
+  init(_ remediation: Remediation) { self.remediation = remediation }
 
   var isNew: Bool { state == .closed(failures: 0) }
 

@@ -49,19 +49,19 @@ extension Cause {
   public static var quorumLost: Cause { Cause(28, "quorum_lost") }
 }
 
-extension Remedy {
+extension Remediation {
   /// Moves leadership from the subject to the best other voter.
-  public static var transferLeadership: Remedy { Remedy(16, "transfer_leadership") }
+  public static var transferLeadership: Remediation { Remediation(16, "transfer_leadership") }
   /// Adds a spare as a learner, waits until it has caught up, promotes it, and removes the subject.
-  public static var replace: Remedy { Remedy(17, "replace") }
+  public static var replace: Remediation { Remediation(17, "replace") }
   /// Removes the subject without a replacement.
-  public static var remove: Remedy { Remedy(18, "remove") }
+  public static var remove: Remediation { Remediation(18, "remove") }
   /// Adds a spare as a learner, waits until it has caught up, and promotes it.
-  public static var addVoter: Remedy { Remedy(19, "add_voter") }
+  public static var addVoter: Remediation { Remediation(19, "add_voter") }
   /// Restores the subject's data from the leader's snapshot and log.
-  public static var rebuild: Remedy { Remedy(20, "rebuild", .disruptive) }
+  public static var rebuild: Remediation { Remediation(20, "rebuild", .disruptive) }
   /// Gets a new certificate for the subject.
-  public static var renewIdentity: Remedy { Remedy(21, "renew_identity") }
+  public static var renewIdentity: Remediation { Remediation(21, "renew_identity") }
 }
 
 extension ManagedSystem {
@@ -85,7 +85,7 @@ extension ManagedSystem {
         Sensor(.missingVoters, "missing_voters", above: 0, .tooFewVoters),
         Sensor(.quorumLoss, "quorum_loss", unit: "s", above: 3, .quorumLost),
       ],
-      remedies: [.transferLeadership, .restart, .rebuild, .replace, .remove, .addVoter, .renewIdentity],
+      remediations: [.transferLeadership, .restart, .rebuild, .replace, .remove, .addVoter, .renewIdentity],
       playbook: [
         Entry(.memberDown, [.replace, .remove, .restart]),
         Entry(.memberLagging, [.restart, .replace]),
@@ -101,7 +101,7 @@ extension ManagedSystem {
         Entry(.tooFewVoters, [.addVoter]),
         Entry(.quorumLost, []),
       ])
-    system.checksRemedies = true
+    system.checksRemediations = true
     return system
   }()
 }

@@ -4,7 +4,7 @@ extension ControlLoop {
   mutating func consult(at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>) {
     guard exchange(&hasNewReadings, with: false) else { return }
     let active = incidents.flatMap { incident in
-      shared.value.system.remedies.filter(incident.isActive).map { Command($0, incident.subject) }
+      shared.value.system.remediations.filter(incident.isActive).map { Command($0, incident.subject) }
     }
     // A dead peer that is already out of service needs no further action.
     let readings = monitor.readings.filter(analysisContext(at: now).isFresh).filter {
@@ -43,19 +43,20 @@ extension ControlLoop {
   private mutating func execute(
     _ command: Command, at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>
   ) {
-    let remedy = command.remedy
+    let remediation = command.remediation
     let subject = command.subject
-    let index = incidents.firstIndex { $0.subject == subject && $0.isActive(remedy) }
+    let index = incidents.firstIndex { $0.subject == subject && $0.isActive(remediation) }
     if command.revokes {
       if let index, incidents[index].isContained { end(index, isHealed: true, at: now, &effects) }
       return
     }
     let isOut = subject == id ? context.isOutOfService : context.outOfService.contains(subject)
     let isDone =
-      remedy == .release ? subject == id && !isOut : (remedy == .failover || remedy == .quarantine) && isOut
+      remediation == .release
+      ? subject == id && !isOut : (remediation == .failover || remediation == .quarantine) && isOut
     guard index == nil, !isDone else { return }
-    let cause: Cause = remedy == .release ? .recovered : remedy == .scaleDown ? .idle : .policyDecision
-    act(open(Diagnosis(cause, subject), at: now, &effects), remedy, at: now)
+    let cause: Cause = remediation == .release ? .recovered : remediation == .scaleDown ? .idle : .policyDecision
+    act(open(Diagnosis(cause, subject), at: now, &effects), remediation, at: now)
   }
 
   /// Ends the incidents that were opened for a policy's commands, once those commands have finished. If an
@@ -74,8 +75,8 @@ extension ControlLoop {
 
 extension Incident {
   /// Whether the remediation is running or in effect for this incident.
-  fileprivate func isActive(_ remedy: Remedy) -> Bool {
-    if case .acting = state, self.remedy == remedy { return true }
-    return inForce.contains(remedy)
+  fileprivate func isActive(_ remediation: Remediation) -> Bool {
+    if case .acting = state, self.remediation == remediation { return true }
+    return inForce.contains(remediation)
   }
 }

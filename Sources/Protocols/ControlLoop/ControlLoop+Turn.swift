@@ -79,26 +79,26 @@ extension ControlLoop {
 
   /// Applies the result of a finished action to its incidents.
   mutating func record(_ result: ActionResult, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
-    planner.ended(result.remedy, result.subject, result.outcome, shared.value, at: now)
+    planner.ended(result.remediation, result.subject, result.outcome, shared.value, at: now)
     for index in incidents.indices where incidents[index].state == .acting(result.ticket) {
       incidents[index].began = result.began
       switch result.outcome {
-      case .done: verify(index, result.remedy, at: now)
+      case .done: verify(index, result.remediation, at: now)
       case .failed: escalate(index, at: now, &effects)
       case .refused:
         incidents[index].began = nil
-        incidents[index].refused.insert(RemedySet(result.remedy))
+        incidents[index].refused.insert(RemediationSet(result.remediation))
         incidents[index].state = .open
         incidents[index].due = now
       }
     }
   }
 
-  private mutating func verify(_ index: Int, _ remedy: Remedy, at now: Instant) {
-    if remedy.isRevocable { incidents[index].inForce.insert(RemedySet(remedy)) }
+  private mutating func verify(_ index: Int, _ remediation: Remediation, at now: Instant) {
+    if remediation.isRevocable { incidents[index].inForce.insert(RemediationSet(remediation)) }
     incidents[index].hasActed = true
     incidents[index].state = .verifying(since: now)
-    incidents[index].due = now + shared.value.remedyTimeout
+    incidents[index].due = now + shared.value.remediationTimeout
   }
 
   private mutating func escalate(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
@@ -111,9 +111,9 @@ extension ControlLoop {
 
   /// Reports whether the latest action was effective, at most once per action.
   private mutating func check(_ index: Int, success: Bool, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
-    guard let began = incidents[index].began, let remedy = incidents[index].remedy else { return }
+    guard let began = incidents[index].began, let remediation = incidents[index].remediation else { return }
     incidents[index].began = nil
-    effects.append(.report(.checked(incidents[index].cause, remedy, success: success, took: now - began)))
+    effects.append(.report(.checked(incidents[index].cause, remediation, success: success, took: now - began)))
   }
 
   // MARK: Verify
@@ -180,16 +180,16 @@ extension ControlLoop {
   /// Revokes an incident's throttle, and allows the policy to apply it again.
   private mutating func unthrottle(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     check(index, success: true, at: now, &effects)
-    incidents[index].inForce.subtract(RemedySet(.throttle))
-    incidents[index].tried.subtract(RemedySet(.throttle))
+    incidents[index].inForce.subtract(RemediationSet(.throttle))
+    incidents[index].tried.subtract(RemediationSet(.throttle))
     incidents[index].state = .open
     incidents[index].due = nil
     revokeIfUnused(.throttle, incidents[index].subject, &effects)
   }
 
-  private func revokeIfUnused(_ remedy: Remedy, _ subject: NodeID, _ effects: inout Outbox<LoopEffect>) {
-    let isUsed = incidents.contains { $0.subject == subject && $0.inForce.contains(remedy) }
-    if !isUsed { effects.append(.revoke(remedy, subject)) }
+  private func revokeIfUnused(_ remediation: Remediation, _ subject: NodeID, _ effects: inout Outbox<LoopEffect>) {
+    let isUsed = incidents.contains { $0.subject == subject && $0.inForce.contains(remediation) }
+    if !isUsed { effects.append(.revoke(remediation, subject)) }
   }
 
   mutating func contain(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
@@ -204,8 +204,8 @@ extension ControlLoop {
   mutating func end(_ index: Int, isHealed: Bool, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     if isHealed { check(index, success: true, at: now, &effects) }
     let incident = incidents.remove(at: index)
-    for remedy in shared.value.system.remedies where incident.inForce.contains(remedy) {
-      revokeIfUnused(remedy, incident.subject, &effects)
+    for remediation in shared.value.system.remediations where incident.inForce.contains(remediation) {
+      revokeIfUnused(remediation, incident.subject, &effects)
     }
     if isHealed {
       observe(incident.id, incident.symptoms, isOver: true, &effects)
@@ -266,44 +266,45 @@ extension ControlLoop {
     planAt = plan.nextCall.map { max($0, now + .milliseconds(1)) }
     for decision in plan.decisions {
       switch decision {
-      case .act(let id, let remedy): act(id, remedy, at: now)
-      case .ask(let id, let remedies): ask(about: id, remedies, at: now, &effects)
+      case .act(let id, let remediation): act(id, remediation, at: now)
+      case .ask(let id, let remediations): ask(about: id, remediations, at: now, &effects)
       case .giveUp(let id, let reason): giveUp(id, reason, at: now, &effects)
       }
     }
   }
 
-  mutating func act(_ id: Incident.ID, _ remedy: Remedy, at now: Instant) {
-    guard shared.value.remedies.contains(remedy), let index = openIncident(id) else { return }
+  mutating func act(_ id: Incident.ID, _ remediation: Remediation, at now: Instant) {
+    guard shared.value.remediations.contains(remediation), let index = openIncident(id) else { return }
     let subject = incidents[index].subject
-    if incidents[index].tried.contains(remedy) {
+    if incidents[index].tried.contains(remediation) {
       incidents[index].round += 1
       incidents[index].tried = []
     }
-    incidents[index].tried.insert(RemedySet(remedy))
-    incidents[index].remedy = remedy
+    incidents[index].tried.insert(RemediationSet(remediation))
+    incidents[index].remediation = remediation
     incidents[index].advice = nil
     incidents[index].awaitsAdvice = false
     incidents[index].nextQuestion = nil
-    if let running = executor.ticket(remedy, subject) {
+    if let running = executor.ticket(remediation, subject) {
       incidents[index].state = .acting(running)
-    } else if incidents.contains(where: { $0.id != id && $0.subject == subject && $0.inForce.contains(remedy) }) {
+    } else if incidents.contains(where: { $0.id != id && $0.subject == subject && $0.inForce.contains(remediation) }
+    ) {
       // The remediation was applied for another incident and is still in effect.
-      verify(index, remedy, at: now)
+      verify(index, remediation, at: now)
     } else {
-      executor.take(nextTicket, remedy, subject, for: id)
+      executor.take(nextTicket, remediation, subject, for: id)
       incidents[index].state = .acting(nextTicket)
       nextTicket = Ticket(nextTicket.rawValue + 1)
     }
   }
 
   private mutating func ask(
-    about id: Incident.ID, _ remedies: [Remedy], at now: Instant, _ effects: inout Outbox<LoopEffect>
+    about id: Incident.ID, _ remediations: [Remediation], at now: Instant, _ effects: inout Outbox<LoopEffect>
   ) {
     guard let index = openIncident(id) else { return }
     let question = Question(
       asker: self.id, incident: id, cause: incidents[index].cause,
-      subject: incidents[index].subject, remedies: remedies)
+      subject: incidents[index].subject, remediations: remediations)
     let retry = now + shared.value.time(toAnswer: question) + shared.value.adviceTimeout
     incidents[index].awaitsAdvice = true
     incidents[index].nextQuestion = retry
@@ -312,18 +313,18 @@ extension ControlLoop {
   }
 
   private mutating func giveUp(
-    _ id: Incident.ID, _ reason: HandOver, at now: Instant, _ effects: inout Outbox<LoopEffect>
+    _ id: Incident.ID, _ reason: AlertReason, at now: Instant, _ effects: inout Outbox<LoopEffect>
   ) {
     guard let index = openIncident(id) else { return }
     incidents[index].state = .exhausted(since: now)
     incidents[index].due = now + shared.value.retryExhausted
-    handOver(index, reason, &effects)
+    alert(index, reason, &effects)
   }
 
-  mutating func handOver(_ index: Int, _ reason: HandOver, _ effects: inout Outbox<LoopEffect>) {
+  mutating func alert(_ index: Int, _ reason: AlertReason, _ effects: inout Outbox<LoopEffect>) {
     guard !incidents[index].isReported else { return }
     incidents[index].isReported = true
-    effects.append(.report(.handedOver(incidents[index].id, reason)))
+    effects.append(.report(.alerted(incidents[index].id, reason)))
   }
 
   /// Returns the index of the incident, or nil if it is not in the `open` state. Planner decisions apply only to

@@ -103,24 +103,24 @@ public struct ControlLoop<Planner: Planning>: Sendable {
   ) {
     guard let index = openIncident(incident), incidents[index].awaitsAdvice else { return }
     switch advice {
-    case .act(let remedy): incidents[index].advice = remedy
+    case .act(let remediation): incidents[index].advice = remediation
     case .wait(let time):
       incidents[index].awaitsAdvice = false
       incidents[index].nextQuestion = now + time
-      handOver(index, .harmful, &effects)
+      alert(index, .harmful, &effects)
     case .pause(let time, let nodes):
       incidents[index].awaitsAdvice = false
       incidents[index].nextQuestion = now + time
-      handOver(index, .storm(nodes: nodes), &effects)
+      alert(index, .storm(nodes: nodes), &effects)
     }
     runPhases(at: now, context, &effects)
   }
 
   /// Responds to an `ask` effect with a remediation that the caller has checked.
   package mutating func apply(
-    _ remedy: Remedy, to incident: Incident.ID, at now: Instant, _ effects: inout Outbox<LoopEffect>
+    _ remediation: Remediation, to incident: Incident.ID, at now: Instant, _ effects: inout Outbox<LoopEffect>
   ) {
-    act(incident, remedy, at: now)
+    act(incident, remediation, at: now)
     advance(at: now, &effects)
   }
 
@@ -132,14 +132,14 @@ public struct ControlLoop<Planner: Planning>: Sendable {
   }
 
   /// Reports that an incident needs an operator. The incident stays open.
-  package mutating func handOver(_ incident: Incident.ID, _ reason: HandOver, _ effects: inout Outbox<LoopEffect>) {
-    if let index = openIncident(incident) { handOver(index, reason, &effects) }
+  package mutating func alert(_ incident: Incident.ID, _ reason: AlertReason, _ effects: inout Outbox<LoopEffect>) {
+    if let index = openIncident(incident) { alert(index, reason, &effects) }
   }
 
   /// Restores an entry of the planner's history: a remediation that this node applied to itself before it
   /// restarted.
-  public mutating func remember(_ remedy: Remedy, at moment: Instant) {
-    planner.ended(remedy, id, .done, shared.value, at: moment)
+  public mutating func remember(_ remediation: Remediation, at moment: Instant) {
+    planner.ended(remediation, id, .done, shared.value, at: moment)
   }
 
   /// Records a false negative: a fault caused damage without `metric` detecting it. Lowers the metric's threshold

@@ -28,7 +28,7 @@ public struct Cause: Declaration, CustomStringConvertible {
 }
 
 /// A remediation action.
-public struct Remedy: Declaration, CustomStringConvertible {
+public struct Remediation: Declaration, CustomStringConvertible {
   package enum Kind: Sendable { case plain, revocable, workaround, disruptive }
 
   /// The name as a label of spans and metrics.
@@ -37,7 +37,7 @@ public struct Remedy: Declaration, CustomStringConvertible {
   private let kind: Kind
 
   package init(_ rawValue: UInt8, _ name: StaticText, _ kind: Kind = .plain) {
-    precondition(rawValue < RemedySet.RawValue.bitWidth, "the identifier must fit into a RemedySet")
+    precondition(rawValue < RemediationSet.RawValue.bitWidth, "the identifier must fit into a RemediationSet")
     self.rawValue = rawValue
     label = name
     self.kind = kind
@@ -57,24 +57,24 @@ public struct Remedy: Declaration, CustomStringConvertible {
   public var isDisruptive: Bool { kind == .disruptive }
 }
 
-public struct RemedySet: OptionSet, Hashable, Sendable {
+public struct RemediationSet: OptionSet, Hashable, Sendable {
   public let rawValue: UInt64
 
   public init(rawValue: UInt64) { self.rawValue = rawValue }
-  public init(_ remedy: Remedy) { rawValue = 1 << remedy.rawValue }
+  public init(_ remediation: Remediation) { rawValue = 1 << remediation.rawValue }
 
-  public static let restart = RemedySet(.restart)
-  public static let reroute = RemedySet(.reroute)
-  public static let throttle = RemedySet(.throttle)
-  public static let failover = RemedySet(.failover)
-  public static let quarantine = RemedySet(.quarantine)
-  public static let release = RemedySet(.release)
+  public static let restart = RemediationSet(.restart)
+  public static let reroute = RemediationSet(.reroute)
+  public static let throttle = RemediationSet(.throttle)
+  public static let failover = RemediationSet(.failover)
+  public static let quarantine = RemediationSet(.quarantine)
+  public static let release = RemediationSet(.release)
   /// Every remediation of every system.
-  public static let all = RemedySet(rawValue: .max)
+  public static let all = RemediationSet(rawValue: .max)
   /// The remediations that require an optional resource: a spare node or a cache.
-  static let optional: RemedySet = [RemedySet(.scaleUp), RemedySet(.clearCache)]
+  static let optional: RemediationSet = [RemediationSet(.scaleUp), RemediationSet(.clearCache)]
 
-  public func contains(_ remedy: Remedy) -> Bool { contains(RemedySet(remedy)) }
+  public func contains(_ remediation: Remediation) -> Bool { contains(RemediationSet(remediation)) }
 }
 
 /// A cause found by the Analyze phase, and the node that it concerns.

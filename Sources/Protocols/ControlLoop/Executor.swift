@@ -3,7 +3,7 @@ import FaultlinePrimitives
 /// The result of a finished action.
 public struct ActionResult: Hashable, Sendable {
   public let ticket: Ticket
-  public let remedy: Remedy
+  public let remediation: Remediation
   public let subject: NodeID
   public let outcome: ActionOutcome
   /// The start time of the action's first attempt.
@@ -21,7 +21,7 @@ public struct Executor: Hashable, Sendable {
     }
 
     let ticket: Ticket
-    let remedy: Remedy
+    let remediation: Remediation
     let subject: NodeID
     let incident: Incident.ID
     var phase: Phase = .blocked
@@ -58,16 +58,18 @@ public struct Executor: Hashable, Sendable {
     return next
   }
 
-  /// Returns the ticket of the running or queued action that applies `remedy` to `subject`, or nil if there is
+  /// Returns the ticket of the running or queued action that applies `remediation` to `subject`, or nil if there is
   /// none.
-  func ticket(_ remedy: Remedy, _ subject: NodeID) -> Ticket? {
-    actions.first { $0.remedy == remedy && $0.subject == subject }?.ticket
+  func ticket(_ remediation: Remediation, _ subject: NodeID) -> Ticket? {
+    actions.first { $0.remediation == remediation && $0.subject == subject }?.ticket
   }
 
   /// Enqueues an action, which `advance` then starts.
-  public mutating func take(_ ticket: Ticket, _ remedy: Remedy, _ subject: NodeID, for incident: Incident.ID) {
-    guard self.ticket(remedy, subject) == nil else { return }
-    actions.append(Action(ticket: ticket, remedy: remedy, subject: subject, incident: incident))
+  public mutating func take(
+    _ ticket: Ticket, _ remediation: Remediation, _ subject: NodeID, for incident: Incident.ID
+  ) {
+    guard self.ticket(remediation, subject) == nil else { return }
+    actions.append(Action(ticket: ticket, remediation: remediation, subject: subject, incident: incident))
   }
 
   // MARK: Time
@@ -106,19 +108,19 @@ public struct Executor: Hashable, Sendable {
         wait(until: starts[0] + settings.rateWindow)
         return
       }
-      guard admits(actions[index].remedy, at: now) else { continue }
+      guard admits(actions[index].remediation, at: now) else { continue }
       actions[index].began = now
       actions[index].deadline = now + settings.actionLimit
       starts.append(now)
       let action = actions[index]
-      effects.append(.report(.began(action.ticket, action.remedy, action.subject, for: action.incident)))
+      effects.append(.report(.began(action.ticket, action.remediation, action.subject, for: action.incident)))
       perform(index, 1, &effects)
     }
   }
 
-  private mutating func admits(_ remedy: Remedy, at now: Instant) -> Bool {
-    guard let index = breakers.firstIndex(where: { $0.remedy == remedy }) else { return true }
-    let isRunning = actions.contains { $0.remedy == remedy && !$0.isBlocked }
+  private mutating func admits(_ remediation: Remediation, at now: Instant) -> Bool {
+    guard let index = breakers.firstIndex(where: { $0.remediation == remediation }) else { return true }
+    let isRunning = actions.contains { $0.remediation == remediation && !$0.isBlocked }
     if breakers[index].admits(isRunning: isRunning, at: now) { return true }
     if case .open(let until) = breakers[index].state { wait(until: until) }
     return false
@@ -129,7 +131,7 @@ public struct Executor: Hashable, Sendable {
   private mutating func perform(_ index: Int, _ attempt: UInt8, _ effects: inout Outbox<LoopEffect>) {
     actions[index].phase = .trying(attempt)
     let action = actions[index]
-    effects.append(.perform(action.ticket, action.remedy, action.subject, attempt: Int(attempt)))
+    effects.append(.perform(action.ticket, action.remediation, action.subject, attempt: Int(attempt)))
   }
 
   // MARK: Results
@@ -159,7 +161,7 @@ public struct Executor: Hashable, Sendable {
     case .trying: return false
     case .blocked: break
     case .waiting:
-      effects.append(.report(.ended(ticket, action.remedy, action.subject, .failed, for: action.incident)))
+      effects.append(.report(.ended(ticket, action.remediation, action.subject, .failed, for: action.incident)))
     }
     actions.remove(at: index)
     if !actions.contains(where: \.isBlocked) { blockedUntil = nil }
@@ -170,7 +172,8 @@ public struct Executor: Hashable, Sendable {
   /// failures.
   mutating func cancelAll(_ effects: inout Outbox<LoopEffect>) {
     for action in actions where !action.isBlocked {
-      effects.append(.report(.ended(action.ticket, action.remedy, action.subject, .failed, for: action.incident)))
+      effects.append(
+        .report(.ended(action.ticket, action.remediation, action.subject, .failed, for: action.incident)))
     }
     actions = []
     blockedUntil = nil
@@ -182,15 +185,17 @@ public struct Executor: Hashable, Sendable {
   ) -> ActionResult {
     let action = actions.remove(at: index)
     // Requests that a safeguard refused must not use up the rate limit, and so delay a safe remediation.
-    if outcome == .refused, settings.system.checksRemedies, let start = starts.lastIndex(of: action.began) {
+    if outcome == .refused, settings.system.checksRemediations, let start = starts.lastIndex(of: action.began) {
       starts.remove(at: start)
     }
-    let old = breakers.firstIndex { $0.remedy == action.remedy }
-    var breaker = old.map { breakers.remove(at: $0) } ?? Breaker(action.remedy)
+    let old = breakers.firstIndex { $0.remediation == action.remediation }
+    var breaker = old.map { breakers.remove(at: $0) } ?? Breaker(action.remediation)
     breaker.ended(outcome, at: now, settings)
     if !breaker.isNew { breakers.append(breaker) }
-    effects.append(.report(.ended(action.ticket, action.remedy, action.subject, outcome, for: action.incident)))
+    effects.append(
+      .report(.ended(action.ticket, action.remediation, action.subject, outcome, for: action.incident)))
     return ActionResult(
-      ticket: action.ticket, remedy: action.remedy, subject: action.subject, outcome: outcome, began: action.began)
+      ticket: action.ticket, remediation: action.remediation, subject: action.subject, outcome: outcome,
+      began: action.began)
   }
 }

@@ -76,7 +76,7 @@ public struct Experience: Hashable, Sendable {
 
   private struct Pair: Hashable, Sendable {
     let cause: Cause
-    let remedy: Remedy
+    let remediation: Remediation
   }
 
   public var thresholds = Thresholds()
@@ -84,9 +84,9 @@ public struct Experience: Hashable, Sendable {
 
   public init() {}
 
-  public subscript(cause: Cause, remedy: Remedy) -> Record {
-    get { records[Pair(cause: cause, remedy: remedy)] ?? Record() }
-    set { records[Pair(cause: cause, remedy: remedy)] = newValue }
+  public subscript(cause: Cause, remediation: Remediation) -> Record {
+    get { records[Pair(cause: cause, remediation: remediation)] ?? Record() }
+    set { records[Pair(cause: cause, remediation: remediation)] = newValue }
   }
 }
 
@@ -100,7 +100,7 @@ public struct LoopContext: Hashable, Sendable {
   /// The peers that are out of service, in any order. Used only if `isDecider` is true.
   public var outOfService: [NodeID]
   /// The optional remediations (`scaleUp` and `clearCache`) that are currently available.
-  public var possible: RemedySet = []
+  public var possible: RemediationSet = []
   /// Whether this node's capacity is needed: the node is out of service, and the nodes that are in service are
   /// overloaded.
   public var isNeeded = false

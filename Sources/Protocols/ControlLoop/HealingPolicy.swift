@@ -1,6 +1,6 @@
 @_exported import FaultlinePrimitives
 
-/// A custom policy that replaces one or more phases of the control loop. Adopt `RemedyPlanner` to replace planning,
+/// A custom policy that replaces one or more phases of the control loop. Adopt `RemediationPlanner` to replace planning,
 /// `FaultAnalyzer` to replace analysis, or both. Adopt `LoopController` to replace the entire loop.
 ///
 /// Each node that runs a loop has its own copy of the policy, and gets a fresh copy when it restarts. A run is
@@ -8,11 +8,11 @@
 /// throws an error, the run ends with a violation.
 ///
 /// ```swift
-/// struct MoveKeysFirst: RemedyPlanner {
+/// struct MoveKeysFirst: RemediationPlanner {
 ///   let name = "move_keys_first"
 ///
 ///   func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-///     .act(question.remedies.contains(.failover) ? .failover : question.remedies[0])
+///     .act(question.remediations.contains(.failover) ? .failover : question.remediations[0])
 ///   }
 /// }
 /// ```
@@ -23,10 +23,10 @@ public protocol HealingPolicy: Sendable {
 
 /// A policy that replaces the Plan phase. The loop still diagnoses faults, executes and verifies remediations, and
 /// returns healthy nodes to service.
-public protocol RemedyPlanner: HealingPolicy {
+public protocol RemediationPlanner: HealingPolicy {
   /// Chooses what to do about an incident.
   ///
-  /// - Returns: `.act` with one of `question.remedies`, or `.wait` with a positive time, after which the loop asks again.
+  /// - Returns: `.act` with one of `question.remediations`, or `.wait` with a positive time, after which the loop asks again.
   mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice
 }
 
@@ -99,15 +99,15 @@ public struct FailedCalls: Hashable, Sendable {
 /// An instruction from a `LoopController` to apply or revoke a remediation.
 public struct Command: Hashable, Sendable {
   /// The remediation to apply or revoke.
-  public let remedy: Remedy
+  public let remediation: Remediation
   /// The target of the remediation. May be the observed node itself, a peer, a link's remote end or a dependency.
   public let subject: NodeID
   /// Whether the command revokes the remediation instead of applying it.
   public let revokes: Bool
 
   /// Creates a command that applies the remediation, or revokes it if `revokes` is true.
-  public init(_ remedy: Remedy, _ subject: NodeID, revokes: Bool = false) {
-    self.remedy = remedy
+  public init(_ remediation: Remediation, _ subject: NodeID, revokes: Bool = false) {
+    self.remediation = remediation
     self.subject = subject
     self.revokes = revokes
   }
@@ -141,7 +141,7 @@ public struct Policy: Hashable, Sendable {
   ///
   /// - Parameter phases: the phases to replace. Defaults to every phase whose protocol `base` adopts.
   package init(_ base: any HealingPolicy, phases: [Phase]? = nil) {
-    let adopts = [base is any RemedyPlanner, base is any FaultAnalyzer, base is any LoopController]
+    let adopts = [base is any RemediationPlanner, base is any FaultAnalyzer, base is any LoopController]
     self.phases = phases ?? zip(Phase.allCases, adopts).filter(\.1).map(\.0)
     self.base = base
     name = base.name
@@ -153,22 +153,25 @@ public struct Policy: Hashable, Sendable {
   /// Whether the policy receives a `NodeObservation` in each cycle.
   var observes: Bool { phases != [.plan] }
   var controls: Bool { phases.contains(.loop) }
-  var planner: any RemedyPlanner { (phases.contains(.plan) ? base as? any RemedyPlanner : nil) ?? Guarded() }
+  var planner: any RemediationPlanner {
+    (phases.contains(.plan) ? base as? any RemediationPlanner : nil) ?? Guarded()
+  }
 
   mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice {
     var planner = planner
     let advice = try planner.plan(question, &context)
     if phases.contains(.plan) { base = planner }
     switch advice {
-    case .act(let remedy) where question.remedies.contains(remedy): return advice
+    case .act(let remediation) where question.remediations.contains(remediation): return advice
     // A cluster refuses and reports a remediation that it did not offer.
-    case .act(let remedy) where question.cluster != nil && context.settings.system.remedies.contains(remedy):
+    case .act(let remediation)
+    where question.cluster != nil && context.settings.system.remediations.contains(remediation):
       return advice
     case .wait(let time) where time > .zero: return .wait(min(time, Distribution.longest))
-    case .act(let remedy):
+    case .act(let remediation):
       throw PolicyError(
-        "chose \(remedy.word) for \(question.cause.summary); expected one of "
-          + question.remedies.map(\.word).joined(separator: ", "))
+        "chose \(remediation.word) for \(question.cause.summary); expected one of "
+          + question.remediations.map(\.word).joined(separator: ", "))
     case .wait, .pause:
       throw PolicyError("chose no action; expected a remediation or a positive wait time")
     }
@@ -191,16 +194,16 @@ public struct Policy: Hashable, Sendable {
   }
 
   private static func check(_ command: Command, at node: NodeID, _ settings: LoopSettings) throws {
-    let remedy = command.remedy
+    let remediation = command.remediation
     let subject = command.subject
-    guard settings.system.remedies.contains(remedy), settings.remedies.contains(remedy) else {
-      throw PolicyError("requested \(remedy.word); expected one of the scenario's `remediations`")
+    guard settings.system.remediations.contains(remediation), settings.remediations.contains(remediation) else {
+      throw PolicyError("requested \(remediation.word); expected one of the scenario's `remediations`")
     }
-    guard remedy.isRevocable || !command.revokes else {
-      throw PolicyError("revoked \(remedy.word); expected throttle, reroute, reweight or degrade")
+    guard remediation.isRevocable || !command.revokes else {
+      throw PolicyError("revoked \(remediation.word); expected throttle, reroute, reweight or degrade")
     }
-    let isOwn = [.throttle, .clearCache, .scaleUp, .scaleDown].contains(remedy)
-    try check(subject, of: "requested \(remedy.word)", mustBe: isOwn ? node : nil, settings)
+    let isOwn = [.throttle, .clearCache, .scaleUp, .scaleDown].contains(remediation)
+    try check(subject, of: "requested \(remediation.word)", mustBe: isOwn ? node : nil, settings)
   }
 
   private static func check(_ diagnosis: Diagnosis, at node: NodeID, _ settings: LoopSettings) throws {

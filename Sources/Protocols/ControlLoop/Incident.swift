@@ -39,18 +39,18 @@ public struct Incident: Hashable, Sendable {
   /// The number of completed passes through the list of candidate remediations.
   public internal(set) var round = 0
   /// The remediations already tried in the current pass through the candidates.
-  public internal(set) var tried: RemedySet = []
+  public internal(set) var tried: RemediationSet = []
   /// The remediations that the caller rejected as not applicable.
-  public internal(set) var refused: RemedySet = []
+  public internal(set) var refused: RemediationSet = []
   /// The revocable remediations that have been applied and not revoked.
-  public internal(set) var inForce: RemedySet = []
+  public internal(set) var inForce: RemediationSet = []
   /// The most recently chosen remediation.
-  public internal(set) var remedy: Remedy?
+  public internal(set) var remediation: Remediation?
   /// Whether an action was completed for this incident.
   public internal(set) var hasActed = false
 
   /// The remediation that an advisor chose. Cleared when it is applied.
-  var advice: Remedy?
+  var advice: Remediation?
   /// Whether the loop has asked the advisor, and has neither acted nor been told to wait since.
   var awaitsAdvice = false
   var nextQuestion: Instant?
@@ -58,7 +58,7 @@ public struct Incident: Hashable, Sendable {
   var began: Instant?
   /// When the incident must be checked again even without new samples.
   var due: Instant?
-  /// Whether the incident was handed over to an operator.
+  /// Whether an operator was alerted.
   var isReported = false
 
   init(_ id: ID, _ diagnosis: Diagnosis, at now: Instant) {

@@ -1,9 +1,9 @@
 extension Policy {
-  /// Diagnoses faults but applies no remediation. Every incident is handed over to an operator.
-  public static let none = Policy(FirstRemedy(name: "none"))
+  /// Diagnoses faults but applies no remediation. An operator is alerted to every incident.
+  public static let none = Policy(FirstRemediation(name: "none"))
   /// Applies the playbook in order without asking an advisor, for loops that have none, such as that of a SPIRE agent.
   /// Scenarios cannot select it, because it ignores the measurements that make a remediation harmful.
-  package static let playbook = Policy(FirstRemedy(name: "playbook"))
+  package static let playbook = Policy(FirstRemediation(name: "playbook"))
   /// Chooses the mildest untried remediation that the measurements justify.
   public static let guarded = Policy(Guarded())
   /// Chooses the justified remediation with the best past success rate and speed.
@@ -12,64 +12,64 @@ extension Policy {
 
   package static let included = [none, guarded, experience]
 
-  /// Returns a fixed configuration: a policy that keeps `remedies` in effect on every node, whatever it observes.
+  /// Returns a fixed configuration: a policy that keeps `remediations` in effect on every node, whatever it observes.
   ///
-  /// - Parameter remedies: any of `throttle`, `degrade` and `scale_up`.
-  package static func always(_ remedies: [Remedy]) -> Policy { Policy(Always(remedies: remedies)) }
+  /// - Parameter remediations: any of `throttle`, `degrade` and `scale_up`.
+  package static func always(_ remediations: [Remediation]) -> Policy { Policy(Always(remediations: remediations)) }
 
   /// Nil unless the policy is a fixed configuration.
-  package var permanentRemedies: [Remedy]? { (base as? Always)?.remedies }
+  package var permanentRemediations: [Remediation]? { (base as? Always)?.remediations }
 }
 
 private struct Always: LoopController {
-  let remedies: [Remedy]
+  let remediations: [Remediation]
 
-  var name: String { "{always: [\(remedies.map(\.word).joined(separator: ", "))]}" }
+  var name: String { "{always: [\(remediations.map(\.word).joined(separator: ", "))]}" }
 
   func control(_ observation: NodeObservation, _ context: inout PolicyContext) -> [Command] {
     let dependencies = observation.readings.map(\.series).filter {
       [.upstream, .nameService, .disk].contains($0.metric)
     }
     let isSpare = observation.situation[.keyShare] == 0
-    return remedies.filter { $0 != .scaleUp || isSpare }.flatMap { remedy in
-      (remedy == .degrade ? dependencies.map(\.subject) : [observation.node]).map { Command(remedy, $0) }
+    return remediations.filter { $0 != .scaleUp || isSpare }.flatMap { remediation in
+      (remediation == .degrade ? dependencies.map(\.subject) : [observation.node]).map { Command(remediation, $0) }
     }
   }
 }
 
-private struct FirstRemedy: RemedyPlanner {
+private struct FirstRemediation: RemediationPlanner {
   let name: String
 
-  func plan(_ question: Question, _ context: inout PolicyContext) -> Advice { .act(question.remedies[0]) }
+  func plan(_ question: Question, _ context: inout PolicyContext) -> Advice { .act(question.remediations[0]) }
 }
 
-struct Guarded: RemedyPlanner {
+struct Guarded: RemediationPlanner {
   let name = "guarded"
 
   func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-    let remedies = Justification(question, context.settings).remedies
+    let remediations = Justification(question, context.settings).remediations
     // Another node serves the keys fully, whereas skipping the log degrades every response.
-    if question.cause == .diskPressure, remedies.contains(.failover) { return .act(.failover) }
+    if question.cause == .diskPressure, remediations.contains(.failover) { return .act(.failover) }
     // Failing over a saturated node would only saturate the node that takes over its keys.
-    let remedy = remedies.first { $0 != .failover || question.cause != .cpuSaturation }
-    return remedy.map(Advice.act) ?? .wait(context.settings.criticalInterval)
+    let remediation = remediations.first { $0 != .failover || question.cause != .cpuSaturation }
+    return remediation.map(Advice.act) ?? .wait(context.settings.criticalInterval)
   }
 }
 
-private struct ByExperience: RemedyPlanner {
+private struct ByExperience: RemediationPlanner {
   let name = "experience"
 
   func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-    let remedies = Justification(question, context.settings).remedies
+    let remediations = Justification(question, context.settings).remediations
     let settings = context.settings
     let experience = context.experience
-    guard !remedies.isEmpty else { return .wait(settings.criticalInterval) }
+    guard !remediations.isEmpty else { return .wait(settings.criticalInterval) }
     if Int64(context.choose(below: 1_000_000)) < settings.exploration {
-      return .act(remedies[Int(context.choose(below: UInt64(remedies.count)))])
+      return .act(remediations[Int(context.choose(below: UInt64(remediations.count)))])
     }
-    let scores = remedies.map {
-      experience[question.cause, $0].score(floor: settings.chanceFloor, expected: settings.remedyTimeout)
+    let scores = remediations.map {
+      experience[question.cause, $0].score(floor: settings.chanceFloor, expected: settings.remediationTimeout)
     }
-    return .act(remedies[scores.firstIndex { $0 == scores.max() } ?? 0])
+    return .act(remediations[scores.firstIndex { $0 == scores.max() } ?? 0])
   }
 }

@@ -25,16 +25,19 @@ struct Justification {
 
   /// The candidate remediations, in their original order, without those that could do much more harm than the fault
   /// itself.
-  var remedies: [Remedy] {
-    guard situation.isMeasured else { return question.remedies.filter { question.unsafeRemedies[$0] == nil } }
+  var remediations: [Remediation] {
+    guard situation.isMeasured else {
+      return question.remediations.filter { question.unsafeRemediations[$0] == nil }
+    }
     let cause = question.cause
-    return question.remedies.filter { remedy in
-      switch remedy {
+    return question.remediations.filter { remediation in
+      switch remediation {
       case .restart where cause == .nodeDown: true
       // Restarting a cut vertex would partition the mesh. After a failover, the node still forwards packets.
       case .restart where cause == .runaway && situation[.cutVertex] > 0: false
       // A failover helps as much and keeps the clients. The loop asks again if the fault outlasts `restartDelay`.
-      case .restart where settings.defersRestart(against: cause): isIdle && !question.remedies.contains(.failover)
+      case .restart where settings.defersRestart(against: cause):
+        isIdle && !question.remediations.contains(.failover)
       case .failover where settings.defersRestart(against: cause) && isIdle: true
       case .restart, .failover, .quarantine: mustLeave && situation.value(.peerLoad) <= maxPeerLoad
       // A shorter queue rejects more requests, which only helps if the present one makes them slow.
@@ -83,7 +86,7 @@ struct Justification {
     case .nodeDegraded: situation.value(.linkExcess) > 0.04
     // A node that can still serve many requests sheds load first. A short stall ends before the node could return
     // to service.
-    case .runaway, .cpuSaturation: areRequestsAffected && (isStarved || !question.remedies.contains(.throttle))
+    case .runaway, .cpuSaturation: areRequestsAffected && (isStarved || !question.remediations.contains(.throttle))
     default: areRequestsAffected
     }
   }

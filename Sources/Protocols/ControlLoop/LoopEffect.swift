@@ -21,9 +21,9 @@ public enum LoopEffect: Hashable, Sendable {
   /// The caller must attempt the remediation, then call `completed` with this ticket and attempt number.
   ///
   /// - Parameter attempt: the attempt number, starting at 1.
-  case perform(Ticket, Remedy, NodeID, attempt: Int)
+  case perform(Ticket, Remediation, NodeID, attempt: Int)
   /// The caller must revoke a remediation that it applied. No response is expected.
-  case revoke(Remedy, NodeID)
+  case revoke(Remediation, NodeID)
   /// The action timed out, and the caller must abort it.
   case abandon(Ticket)
   /// The caller must call `wake` after the given delay. The loop has a single timer, so this replaces any earlier
@@ -49,28 +49,28 @@ public enum Report: Hashable, Sendable {
   /// The incident ended unresolved, either because another incident explains its symptoms or because this node is
   /// no longer responsible for it.
   case withdrawn(Incident.ID, Cause, NodeID)
-  case began(Ticket, Remedy, NodeID, for: Incident.ID)
-  case ended(Ticket, Remedy, NodeID, ActionOutcome, for: Incident.ID)
+  case began(Ticket, Remediation, NodeID, for: Incident.ID)
+  case ended(Ticket, Remediation, NodeID, ActionOutcome, for: Incident.ID)
   /// Reports whether a remediation was effective against a cause. `took` is the time from the first attempt until
   /// verification. `Experience` counts each such report as one attempt.
-  case checked(Cause, Remedy, success: Bool, took: Nanoseconds)
+  case checked(Cause, Remediation, success: Bool, took: Nanoseconds)
   /// The incident was escalated to the given level, because a remediation failed or was ineffective.
   case escalated(Incident.ID, level: Int)
   /// The incident needs an operator's attention and stays open. Reported once per incident.
-  case handedOver(Incident.ID, HandOver)
+  case alerted(Incident.ID, AlertReason)
   case changedMode(Mode)
   /// The learned threshold of a metric changed. The new value is given in parts per million of the default
   /// threshold, and ranges from 900,000 to 1,000,000.
   case threshold(Metric, ppmOfDefault: Int64)
 }
 
-/// The reason why a loop hands an incident over to an operator.
-public enum HandOver: Hashable, Sendable {
+/// The reason why a loop alerts an operator.
+public enum AlertReason: Hashable, Sendable {
   /// No remediation is left to try.
   case exhausted
   /// Every remaining remediation would be harmful.
   case harmful
-  /// The affected node reached the `RemedyLimit` for disruptive remediations.
+  /// The affected node reached the `RemediationLimit` for disruptive remediations.
   case limit
   /// The given number of nodes need a disruptive remediation at the same time.
   case storm(nodes: Int)

@@ -76,14 +76,14 @@ public struct LoopSettings: Hashable, Sendable {
   public let relapseWindow = Nanoseconds.seconds(300)
 
   /// The remediations that are allowed.
-  public package(set) var remedies = RemedySet.all
+  public package(set) var remediations = RemediationSet.all
   /// The minimum time between the end of a remediation and its next use on the same subject.
   public package(set) var cooldown = Nanoseconds.seconds(30)
   /// The maximum number of passes through an incident's candidate remediations.
   public let rounds = 2
   public package(set) var policy = Policy.playbook
   /// The virtual time that the policy takes for each decision.
-  public package(set) var thinkingTime = Nanoseconds.zero
+  public package(set) var decisionLatency = Nanoseconds.zero
   /// Whether the clients of a node lose their requests while it restarts.
   public package(set) var restartLosesClients = false
   /// How long a faulty node stays out of service before such a restart.
@@ -98,10 +98,10 @@ public struct LoopSettings: Hashable, Sendable {
   /// time.
   public let adviceTimeout = Nanoseconds.seconds(2)
   /// The rate limit for disruptive remediations; nil for no limit.
-  public package(set) var limit: RemedyLimit?
+  public package(set) var limit: RemediationLimit?
   public package(set) var storm: StormRule?
   /// How long the loop waits for a completed action to take effect before it escalates.
-  public package(set) var remedyTimeout = Nanoseconds.seconds(15)
+  public package(set) var remediationTimeout = Nanoseconds.seconds(15)
   /// The delay before the loop retries an incident that ran out of remediations.
   public let retryExhausted = Nanoseconds.seconds(120)
   /// The minimum request success rate at which a node's service counts as recovered, in ppm.
@@ -127,11 +127,11 @@ public struct LoopSettings: Hashable, Sendable {
 
   /// Whether the loop skips the waits that only protect against needless remediations. The `playbook` policy needs
   /// them, because it does not check whether a remediation is justified.
-  var reactsEarly: Bool { policy != .playbook && !system.checksRemedies }
+  var reactsEarly: Bool { policy != .playbook && !system.checksRemediations }
 
   /// Returns whether a node with this fault hands over its keys first, and restarts only if the fault lasts.
   func defersRestart(against cause: Cause) -> Bool {
-    restartLosesClients && (cause == .runaway || cause == .memoryPressure) && remedies.contains(.failover)
+    restartLosesClients && (cause == .runaway || cause == .memoryPressure) && remediations.contains(.failover)
       && reactsEarly
   }
 

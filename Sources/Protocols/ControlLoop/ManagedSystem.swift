@@ -44,14 +44,14 @@ public struct ManagedSystem: Hashable, Sendable {
   public struct Entry: Hashable, Sendable {
     public let cause: Cause
     /// The remediations, in the order in which they are tried.
-    public package(set) var remedies: [Remedy]
+    public package(set) var remediations: [Remediation]
     /// Remediations that help in some situations and are harmful in others. They are offered only to policies that
     /// evaluate the situation.
-    public let risky: [Remedy]
+    public let risky: [Remediation]
 
-    package init(_ cause: Cause, _ remedies: [Remedy], risky: [Remedy] = []) {
+    package init(_ cause: Cause, _ remediations: [Remediation], risky: [Remediation] = []) {
       self.cause = cause
-      self.remedies = remedies
+      self.remediations = remediations
       self.risky = risky
     }
   }
@@ -60,15 +60,15 @@ public struct ManagedSystem: Hashable, Sendable {
   package static let scenarioIdentifiers: Range<UInt8> = 40..<64
 
   public package(set) var sensors: [Sensor]
-  public package(set) var remedies: [Remedy]
+  public package(set) var remediations: [Remediation]
   public package(set) var playbook: [Entry]
   /// Whether the program checks each remediation against the current state before it is chosen. The loop then asks
   /// about every decision, and keeps offering remediations that have failed.
-  package var checksRemedies = false
+  package var checksRemediations = false
 
-  package init(sensors: [Sensor], remedies: [Remedy], playbook: [Entry]) {
+  package init(sensors: [Sensor], remediations: [Remediation], playbook: [Entry]) {
     self.sensors = sensors
-    self.remedies = remedies
+    self.remediations = remediations
     self.playbook = playbook
   }
 

@@ -66,22 +66,22 @@ extension Cause {
   public static var unresponsive: Cause { Cause(29, "unresponsive") }
 }
 
-extension Remedy {
-  public static var restart: Remedy { Remedy(0, "restart", .disruptive) }
-  public static var reroute: Remedy { Remedy(1, "reroute", .workaround) }
-  public static var throttle: Remedy { Remedy(2, "throttle", .revocable) }
-  public static var failover: Remedy { Remedy(3, "failover", .disruptive) }
-  public static var quarantine: Remedy { Remedy(4, "quarantine", .disruptive) }
-  public static var release: Remedy { Remedy(5, "release") }
+extension Remediation {
+  public static var restart: Remediation { Remediation(0, "restart", .disruptive) }
+  public static var reroute: Remediation { Remediation(1, "reroute", .workaround) }
+  public static var throttle: Remediation { Remediation(2, "throttle", .revocable) }
+  public static var failover: Remediation { Remediation(3, "failover", .disruptive) }
+  public static var quarantine: Remediation { Remediation(4, "quarantine", .disruptive) }
+  public static var release: Remediation { Remediation(5, "release") }
   /// Scaling remediations: `scaleUp` puts a spare node into service, and `scaleDown` turns this node back into a
   /// spare.
-  public static var scaleUp: Remedy { Remedy(9, "scale_up") }
-  public static var scaleDown: Remedy { Remedy(10, "scale_down") }
-  public static var clearCache: Remedy { Remedy(11, "clear_cache") }
+  public static var scaleUp: Remediation { Remediation(9, "scale_up") }
+  public static var scaleDown: Remediation { Remediation(10, "scale_down") }
+  public static var clearCache: Remediation { Remediation(11, "clear_cache") }
   /// Degrades gracefully: this node stops waiting for the failing dependency (the subject).
-  public static var degrade: Remedy { Remedy(12, "degrade", .workaround) }
+  public static var degrade: Remediation { Remediation(12, "degrade", .workaround) }
   /// Redirects this node's calls from a failing upstream node to the other upstream nodes.
-  public static var reweight: Remedy { Remedy(13, "reweight", .workaround) }
+  public static var reweight: Remediation { Remediation(13, "reweight", .workaround) }
 }
 
 extension ManagedSystem {
@@ -96,7 +96,7 @@ extension ManagedSystem {
       Sensor(.disk, "disk_failures", .diskPressure), Sensor(.demand, "demand", .idle),
       Sensor(.responsiveness, "responsiveness", .unresponsive),
     ],
-    remedies: [
+    remediations: [
       .restart, .reroute, .throttle, .failover, .quarantine, .release, .scaleUp, .scaleDown, .clearCache, .degrade,
       .reweight,
     ],

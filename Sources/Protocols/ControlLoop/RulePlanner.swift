@@ -3,10 +3,10 @@ import FaultlinePrimitives
 /// The decisions of a planner.
 public struct Plan: Hashable, Sendable {
   public enum Decision: Hashable, Sendable {
-    case act(Incident.ID, Remedy)
+    case act(Incident.ID, Remediation)
     /// Asks an advisor to choose among the given remediations.
-    case ask(Incident.ID, [Remedy])
-    case giveUp(Incident.ID, HandOver)
+    case ask(Incident.ID, [Remediation])
+    case giveUp(Incident.ID, AlertReason)
   }
 
   public private(set) var decisions: [Decision] = []
@@ -15,11 +15,13 @@ public struct Plan: Hashable, Sendable {
 
   public init() {}
 
-  public mutating func act(_ incident: Incident.ID, _ remedy: Remedy) { decisions.append(.act(incident, remedy)) }
-  public mutating func ask(_ incident: Incident.ID, _ remedies: [Remedy]) {
-    decisions.append(.ask(incident, remedies))
+  public mutating func act(_ incident: Incident.ID, _ remediation: Remediation) {
+    decisions.append(.act(incident, remediation))
   }
-  public mutating func giveUp(_ incident: Incident.ID, _ reason: HandOver = .exhausted) {
+  public mutating func ask(_ incident: Incident.ID, _ remediations: [Remediation]) {
+    decisions.append(.ask(incident, remediations))
+  }
+  public mutating func giveUp(_ incident: Incident.ID, _ reason: AlertReason = .exhausted) {
     decisions.append(.giveUp(incident, reason))
   }
   /// Schedules another planner call at the given time. The earliest requested time wins.
@@ -36,21 +38,22 @@ public protocol Planning: Sendable {
     _ incidents: [Incident], _ context: LoopContext, _ settings: LoopSettings, at now: Instant, _ plan: inout Plan)
   /// Notifies the planner that a planned action ended.
   mutating func ended(
-    _ remedy: Remedy, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings, at now: Instant)
+    _ remediation: Remediation, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings,
+    at now: Instant)
 }
 
 /// A planner that tries the remediations for a cause in order, with a cooldown after each use. If the settings
 /// delegate the choice to an `Advisor`, the advisor picks the next untried remediation.
 public struct RulePlanner: Planning, Hashable {
   private struct Cooldown: Hashable, Sendable {
-    let remedy: Remedy
+    let remediation: Remediation
     let subject: NodeID
     let end: Instant
   }
 
   /// The active cooldowns, oldest first.
   private var cooldowns: ContiguousArray<Cooldown> = []
-  /// The disruptive remediations that count toward the `RemedyLimit`. Each entry expires at its `end`.
+  /// The disruptive remediations that count toward the `RemediationLimit`. Each entry expires at its `end`.
   private var counted: ContiguousArray<Cooldown> = []
 
   public init() {}
@@ -61,51 +64,53 @@ public struct RulePlanner: Planning, Hashable {
     cooldowns.removeAll { $0.end <= now }
     counted.removeAll { $0.end <= now }
     for incident in incidents {
-      var remedies = candidates(for: incident, context, settings)
-      let isExhausted = remedies.isEmpty
-      if let limit = settings.limit, counted.count(where: { $0.subject == incident.subject }) >= limit.remedies {
-        remedies.removeAll(where: \.isDisruptive)
+      var remediations = candidates(for: incident, context, settings)
+      let isExhausted = remediations.isEmpty
+      if let limit = settings.limit, counted.count(where: { $0.subject == incident.subject }) >= limit.remediations
+      {
+        remediations.removeAll(where: \.isDisruptive)
       }
-      guard var remedy = remedies.first else {
+      guard var remediation = remediations.first else {
         plan.giveUp(incident.id, isExhausted ? .exhausted : .limit)
         continue
       }
-      if settings.needsAdvice(on: remedies, against: incident.cause) {
-        guard let advice = incident.advice, remedies.contains(advice) else {
+      if settings.needsAdvice(on: remediations, against: incident.cause) {
+        guard let advice = incident.advice, remediations.contains(advice) else {
           if let next = incident.nextQuestion, next > now {
             plan.wait(until: next)
           } else {
-            plan.ask(incident.id, remedies)
+            plan.ask(incident.id, remediations)
           }
           continue
         }
-        remedy = advice
+        remediation = advice
       }
       // Waits for the cooldown instead of skipping the remediation. Recent use of a mild remediation does not
       // justify a more drastic one.
-      let cooldown = cooldowns.first { $0.remedy == remedy && $0.subject == incident.subject }
+      let cooldown = cooldowns.first { $0.remediation == remediation && $0.subject == incident.subject }
       // An unresponsive node cannot see its own fault, so it returns too early. Its relapses already lengthen its absence.
       if let end = cooldown?.end, incident.cause != .unresponsive {
         plan.wait(until: end)
       } else {
-        plan.act(incident.id, remedy)
+        plan.act(incident.id, remediation)
       }
     }
   }
 
   /// Returns the remediations not yet tried for the incident. If all have been tried and the settings allow
   /// repeating them, returns all of them again.
-  private func candidates(for incident: Incident, _ context: LoopContext, _ settings: LoopSettings) -> [Remedy] {
+  private func candidates(for incident: Incident, _ context: LoopContext, _ settings: LoopSettings) -> [Remediation]
+  {
     // An out-of-service node returns to service regardless of the policy.
     guard settings.policy != .none || !incident.cause.isFault else { return [] }
     let entry = settings.system[incident.cause]
-    if settings.system.checksRemedies {
-      let all = entry.remedies.filter(settings.remedies.contains)
+    if settings.system.checksRemediations {
+      let all = entry.remediations.filter(settings.remediations.contains)
       return all.filter { !incident.tried.contains($0) } + all.filter(incident.tried.contains)
     }
-    let allowed = settings.remedies.subtracting(incident.refused).subtracting(
+    let allowed = settings.remediations.subtracting(incident.refused).subtracting(
       .optional.subtracting(context.possible))
-    let all = entry.remedies.filter(allowed.contains)
+    let all = entry.remediations.filter(allowed.contains)
     let untried = all.filter { !incident.tried.contains($0) }
     let base = untried.isEmpty && incident.round + 1 < settings.rounds ? all : untried
     // A risky remediation is offered only as an alternative, never as the last remaining option.
@@ -114,15 +119,16 @@ public struct RulePlanner: Planning, Hashable {
   }
 
   public mutating func ended(
-    _ remedy: Remedy, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings, at now: Instant
+    _ remediation: Remediation, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings,
+    at now: Instant
   ) {
-    if let limit = settings.limit, remedy.isDisruptive, outcome == .done {
-      counted.append(Cooldown(remedy: remedy, subject: subject, end: now + limit.window))
+    if let limit = settings.limit, remediation.isDisruptive, outcome == .done {
+      counted.append(Cooldown(remediation: remediation, subject: subject, end: now + limit.window))
     }
     guard outcome != .refused, settings.cooldown > .zero else { return }
     // A fault that returns would do more harm during the cooldown than repeating a revocable remediation does.
-    if remedy.isRevocable, outcome == .done, settings.reactsEarly { return }
-    cooldowns.removeAll { $0.end <= now || ($0.remedy == remedy && $0.subject == subject) }
-    cooldowns.append(Cooldown(remedy: remedy, subject: subject, end: now + settings.cooldown))
+    if remediation.isRevocable, outcome == .done, settings.reactsEarly { return }
+    cooldowns.removeAll { $0.end <= now || ($0.remediation == remediation && $0.subject == subject) }
+    cooldowns.append(Cooldown(remediation: remediation, subject: subject, end: now + settings.cooldown))
   }
 }

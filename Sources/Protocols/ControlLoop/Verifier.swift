@@ -55,23 +55,24 @@ extension Incident {
     if shedsLoad, evidence.hasIdleCPU, state == .open || isRecovering { return .unthrottle }
     // Once the overload is over, the throttle itself is what keeps rejecting requests.
     if shedsLoad, evidence.isClear { return .close }
-    let needsRemedy = isDiagnosed || (evidence.isClear && evidence.isServiceBad)
+    let needsRemediation = isDiagnosed || (evidence.isClear && evidence.isServiceBad)
     switch state {
     case .acting: return .wait
-    case .open: return needsRemedy ? .act : .wait
-    case .exhausted(let since): return now - since >= settings.retryExhausted && needsRemedy ? .act : .wait
+    case .open: return needsRemediation ? .act : .wait
+    case .exhausted(let since): return now - since >= settings.retryExhausted && needsRemediation ? .act : .wait
     case .contained(let since) where !tried.contains(.restart) && settings.defersRestart(against: cause):
       // The restart was put off, but it is the only way to get this node back.
       let isDue = now - since >= settings.restartDelay
       return !context.isOutOfService || isDue && evidence.isBreaching ? .escalate : .wait
     case .contained:
-      let staysContained = remedy?.isWorkaround == true ? !evidence.isServiceBad : context.isOutOfService
+      let staysContained = remediation?.isWorkaround == true ? !evidence.isServiceBad : context.isOutOfService
       return staysContained ? .wait : .escalate
     case .verifying(let since):
       // Throttling takes effect at once, so the next sample shows whether it is enough. A runaway load may be a short
       // stall, though. That is never worth a restart, and worth a failover only if most requests are lost.
       let mayBeStall = cause == .runaway && !(settings.defersRestart(against: cause) && evidence.losesMostRequests)
-      let isOver = now - since >= settings.remedyTimeout || remedy == .throttle && shedsLoad && !mayBeStall
+      let isOver =
+        now - since >= settings.remediationTimeout || remediation == .throttle && shedsLoad && !mayBeStall
       if isMitigated(evidence, context, isOver: isOver) { return .contain }
       return isOver && hasFailed(evidence) ? .escalate : .wait
     }
@@ -106,13 +107,13 @@ extension Incident {
     switch cause {
     case .nodeDown, .recovered: true
     // If the symptoms are gone, or the remediation routes around the fault, only the service counts.
-    default: evidence.isClear || remedy?.isWorkaround == true ? evidence.isServiceBad : evidence.isBreaching
+    default: evidence.isClear || remediation?.isWorkaround == true ? evidence.isServiceBad : evidence.isBreaching
     }
   }
 
   private func isMitigated(_ evidence: IncidentEvidence, _ context: LoopContext, isOver: Bool) -> Bool {
     guard evidence.hasSymptom else { return false }
-    switch remedy {
+    switch remediation {
     // A workaround does not remove the fault. It succeeds if requests are no longer affected.
     case .reroute, .reweight, .degrade:
       return evidence.service == .good || (isOver && evidence.service == .unmeasured)

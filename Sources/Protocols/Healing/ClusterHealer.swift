@@ -29,10 +29,10 @@ package struct ClusterHealer: Sendable {
   private var advisor = Advisor()
   private var monitor = ClusterMonitor()
   private var history = DecisionHistory()
-  private var running: Remediation?
+  private var running: RemediationProcedure?
   private var isResponsible = false
   /// The refusals that were reported for the open incidents. A policy may repeat its request in every cycle.
-  private var refusals: [(incident: Incident.ID, remedy: Remedy)] = []
+  private var refusals: [(incident: Incident.ID, remediation: Remediation)] = []
 
   /// Creates the healer that runs on node `id`. The settings must be `prepared`.
   package init(id: NodeID, settings: Boxed<ClusterHealingSettings>) {
@@ -57,7 +57,7 @@ package struct ClusterHealer: Sendable {
   package mutating func cycle(_ observed: ClusterView, decides: Bool, at now: Instant, draw: (UInt64) -> UInt64) {
     view = observed
     monitor.complete(&view, settings.value, at: now)
-    let wasTransferring = running?.decision.remedy == .transferLeadership && running?.isCommitted == true
+    let wasTransferring = running?.decision.remediation == .transferLeadership && running?.isCommitted == true
     if decides || wasTransferring { advanceRemediation(at: now) }
     if decides {
       isResponsible = true
@@ -120,7 +120,7 @@ package struct ClusterHealer: Sendable {
       tracked += abnormal.map { Series($0.metric, member.node) }
     }
     // A replacement that began with the removal is about to add the missing voter.
-    if settings.value.removesFirst, running?.decision.remedy == .replace {
+    if settings.value.removesFirst, running?.decision.remediation == .replace {
       tracked.removeAll { $0.metric == .missingVoters }
     }
     for series in tracked {
@@ -145,8 +145,8 @@ package struct ClusterHealer: Sendable {
       case .consult(var observation):
         observation.cluster = view
         if isResponsible { advisor.take(observation, settings.value.loop, at: now) }
-      case .perform(let ticket, let remedy, let subject, _):
-        begin(ticket, HealingDecision(remedy, subject), at: now)
+      case .perform(let ticket, let remediation, let subject, _):
+        begin(ticket, HealingDecision(remediation, subject), at: now)
       case .abandon(let ticket): if running?.ticket == ticket { running = nil }
       case .report(let report): outputs.append(.report(report))
       // The next cycle wakes the loop, and no cluster remediation is revocable.
@@ -163,9 +163,10 @@ package struct ClusterHealer: Sendable {
     return incident.symptoms.isEmpty || view[question.subject]?.symptoms.contains(question.cause) == true
   }
 
-  private func obstacles(_ question: Question, at now: Instant) -> [(remedy: Remedy, obstacle: Obstacle?)] {
+  private func obstacles(_ question: Question, at now: Instant) -> [(remediation: Remediation, obstacle: Obstacle?)]
+  {
     let safeguards = safeguards(at: now)
-    return question.remedies.map {
+    return question.remediations.map {
       ($0, safeguards.obstacle(to: $0, on: question.subject, against: question.cause))
     }
   }
@@ -176,13 +177,14 @@ package struct ClusterHealer: Sendable {
     let possible = all.filter { $0.obstacle?.isImpossible != true }
     // Waiting does not help a remediation that has already failed.
     let tried = loop.incidents.first { $0.id == question.incident }?.tried ?? []
-    if all.allSatisfy({ $0.obstacle?.isPremature == false || $0.obstacle != nil && tried.contains($0.remedy) }) {
-      let reasons = all.map { "\($0.remedy): \($0.obstacle?.reason ?? "")" }.joined(separator: "; ")
-      loop.handOver(question.incident, .blocked(reasons), &effects)
+    if all.allSatisfy({ $0.obstacle?.isPremature == false || $0.obstacle != nil && tried.contains($0.remediation) })
+    {
+      let reasons = all.map { "\($0.remediation): \($0.obstacle?.reason ?? "")" }.joined(separator: "; ")
+      loop.alert(question.incident, .blocked(reasons), &effects)
     }
     guard !possible.isEmpty else { return postpone(question, at: now) }
     let reasons = Dictionary(uniqueKeysWithValues: possible).compactMapValues { $0?.reason }
-    let assessed = question.assessed(in: view, possible: possible.map(\.remedy), unsafeRemedies: reasons)
+    let assessed = question.assessed(in: view, possible: possible.map(\.remediation), unsafeRemediations: reasons)
     advisor.take(assessed, settings.value.loop, at: now)
   }
 
@@ -190,13 +192,15 @@ package struct ClusterHealer: Sendable {
     guard advisor.nextWake != nil else { return }
     for (question, advice) in advisor.answer(at: now, experience, settings.value.loop, draw: draw) {
       switch advice {
-      case .act(let remedy) where isActionable(question):
-        let decision = HealingDecision(remedy, question.subject)
-        if let obstacle = safeguards(at: now).obstacle(to: remedy, on: question.subject, against: question.cause) {
+      case .act(let remediation) where isActionable(question):
+        let decision = HealingDecision(remediation, question.subject)
+        if let obstacle = safeguards(at: now).obstacle(
+          to: remediation, on: question.subject, against: question.cause)
+        {
           refuse(decision, obstacle.reason, in: question.incident)
           postpone(question, at: now)
         } else {
-          loop.apply(remedy, to: question.incident, at: now, &effects)
+          loop.apply(remediation, to: question.incident, at: now, &effects)
           takeEffects(at: now)
         }
       case .wait(let time): loop.postpone(question.incident, until: now + time)
@@ -216,8 +220,8 @@ package struct ClusterHealer: Sendable {
   private mutating func refuse(_ decision: HealingDecision, _ reason: String, in incident: Incident.ID) {
     let open = loop.incidents.map(\.id)
     refusals.removeAll { !open.contains($0.incident) }
-    guard !refusals.contains(where: { $0 == (incident, decision.remedy) }) else { return }
-    refusals.append((incident, decision.remedy))
+    guard !refusals.contains(where: { $0 == (incident, decision.remediation) }) else { return }
+    refusals.append((incident, decision.remediation))
     outputs.append(.refused(decision, reason: reason, in: incident))
   }
 
@@ -227,19 +231,20 @@ package struct ClusterHealer: Sendable {
   /// because the commands of a `LoopController` bypass the Plan phase.
   private mutating func begin(_ ticket: Ticket, _ decision: HealingDecision, at now: Instant) {
     guard let incident = loop.incidents.first(where: { $0.state == .acting(ticket) }) else { return }
-    let obstacle = safeguards(at: now).obstacle(to: decision.remedy, on: decision.subject, against: incident.cause)
+    let obstacle = safeguards(at: now).obstacle(
+      to: decision.remediation, on: decision.subject, against: incident.cause)
     if let reason = running == nil ? obstacle?.reason : "another remediation is in progress" {
       refuse(decision, reason, in: incident.id)
       return loop.completed(ticket, attempt: 1, .refused, at: now, &effects)
     }
-    running = Remediation(ticket, decision)
+    running = RemediationProcedure(ticket, decision)
     outputs.append(.decide(decision))
   }
 
   private mutating func advanceRemediation(at now: Instant) {
-    guard var remediation = running else { return }
-    let progress = remediation.advance(safeguards(at: now))
-    running = remediation
+    guard var procedure = running else { return }
+    let progress = procedure.advance(safeguards(at: now))
+    running = procedure
     switch progress {
     case .waiting: break
     case .ended(let outcome): finished(outcome, at: now)

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineLanguage
 import FaultlinePolicies
 import FaultlinePrimitives
 
@@ -30,7 +30,7 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     // The `cooldown` safeguard replaces the loop's own cooldown, because it must outlast a leader change.
     loop.cooldown = .zero
     loop.tries = 1
-    loop.remedyTimeout = .seconds(5)
+    loop.remediationTimeout = .seconds(5)
     loop.actionLimit = .seconds(60)
     interval = .seconds(1)
   }
@@ -95,9 +95,9 @@ package struct ClusterHealingSettings: Hashable, Sendable {
       "For each cause, the remediations to try in order. For example: `{member_down: [restart, replace]}`."
     ).otherwise("the default playbook").page("reference/cluster-healing.md#sensors")
     Key(
-      "remediations", \.loop.remedies, { .remedies(of: $0?.loop.system ?? .cluster) },
+      "remediations", \.loop.remediations, { .remediations(of: $0?.loop.system ?? .cluster) },
       "The remediation actions that the loop may use."
-    ).otherwise("all").written { $0.loop.remedies != .all }
+    ).otherwise("all").written { $0.loop.remediations != .all }
     Key(
       "disable_safeguards", \.disabledSafeguards, .safeguards,
       "The safety checks to skip, in order to reproduce the mistakes of other loops."
@@ -108,7 +108,7 @@ package struct ClusterHealingSettings: Hashable, Sendable {
       "The minimum time before a remediation is repeated. It doubles with each repetition.")
     Key("action_timeout", \.loop.actionLimit, time, "How long a remediation may run before it counts as failed.")
     Key(
-      "remediation_timeout", \.loop.remedyTimeout, time,
+      "remediation_timeout", \.loop.remediationTimeout, time,
       "How long to wait for a completed remediation to take effect before trying the next.")
   }
 }
@@ -145,11 +145,11 @@ extension Format<[Sensor]> {
 
 extension Format<[ManagedSystem.Entry]> {
   fileprivate static func playbook(of system: ManagedSystem) -> Format {
-    let remedies = Format<[Remedy]>.list(of: system.remedies, "remediation actions") { $0.word }
+    let remediations = Format<[Remediation]>.list(of: system.remediations, "remediation actions") { $0.word }
     return Section("The remediations for each cause.", system.playbook) {
       system.playbook.enumerated().map { index, entry in
         Key<[ManagedSystem.Entry]>(
-          entry.cause.word, \.[index].remedies, remedies, "The remediations to try in order."
+          entry.cause.word, \.[index].remediations, remediations, "The remediations to try in order."
         )
         .written { $0[index] != ManagedSystem.cluster[entry.cause] }
       }

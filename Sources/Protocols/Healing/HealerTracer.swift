@@ -15,7 +15,7 @@ package struct HealerTracer: Sendable {
   private let loop: UInt32
   private var incidents = IncidentTracer()
   /// The remediation in progress. Its span is the parent of the work that the program does for it.
-  package private(set) var remediation: (span: SpanKey, subject: NodeID)?
+  package private(set) var activeRemediation: (span: SpanKey, subject: NodeID)?
   /// The subject of `keptDecision` while that span is open.
   private var keptSubject: NodeID?
 
@@ -27,7 +27,9 @@ package struct HealerTracer: Sendable {
   /// Sets the counters of rare events to zero, so that alert rules see their first increase.
   package static func initializeCounters(_ system: ManagedSystem, _ telemetry: inout TelemetryEffects) {
     for cause in system.faults { telemetry.append(.add(SeriesKey(.mapekAlerts, cause.label), 0)) }
-    for remedy in system.remedies { telemetry.append(.add(SeriesKey(.mapekRefusals, remedy.label), 0)) }
+    for remediation in system.remediations {
+      telemetry.append(.add(SeriesKey(.mapekRefusals, remediation.label), 0))
+    }
   }
 
   /// Records an output. Call this before acting on the output.
@@ -41,8 +43,8 @@ package struct HealerTracer: Sendable {
     case .report(let report):
       return record(report, mode: healer.loop.mode, at: now, &telemetry)
     case .refused(let decision, _, let id):
-      recordPlan(decision.remedy, in: id, .error("refused"), &telemetry)
-      telemetry.append(.add(SeriesKey(.mapekRefusals, decision.remedy.label)))
+      recordPlan(decision.remediation, in: id, .error("refused"), &telemetry)
+      telemetry.append(.add(SeriesKey(.mapekRefusals, decision.remediation.label)))
       return nil
     case .decide, .step: return nil
     }
@@ -62,13 +64,13 @@ package struct HealerTracer: Sendable {
     case .diagnosed(let id, let cause, let subject) where subject == keptSubject && cause != .quorumLost:
       telemetry.append(.start(IncidentTracer.span(of: id, loop: loop), parent: .key(Self.keptDecision)))
       forgetDecision(&telemetry)
-    case .began(let ticket, let remedy, let subject, let id):
-      recordPlan(remedy, in: id, .ok, &telemetry)
+    case .began(let ticket, let remediation, let subject, let id):
+      recordPlan(remediation, in: id, .ok, &telemetry)
       let execute = start(.execute, "execute", of: id, &telemetry)
-      let action = IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop)
+      let action = IncidentTracer.span(of: ticket, remediation, on: subject, loop: loop)
       telemetry.append(.start(action, parent: .key(execute)))
       // The healer refuses a second remediation only after it has begun.
-      remediation = remediation ?? (action, subject)
+      activeRemediation = activeRemediation ?? (action, subject)
     default: break
     }
   }
@@ -82,10 +84,10 @@ package struct HealerTracer: Sendable {
       guard let symptom = symptoms.first else { break }
       telemetry.append(.annotate(span(.monitor, of: id), "mape_k.value_millionths", .integer(symptom.value)))
       telemetry.append(.annotate(span(.monitor, of: id), "mape_k.limit_millionths", .integer(symptom.limit)))
-    case .ended(let ticket, let remedy, let subject, _, let id):
+    case .ended(let ticket, let remediation, let subject, _, let id):
       telemetry.append(.end(span(.execute, of: id), .ok))
-      if remediation?.span == IncidentTracer.span(of: ticket, remedy, on: subject, loop: loop) {
-        remediation = nil
+      if activeRemediation?.span == IncidentTracer.span(of: ticket, remediation, on: subject, loop: loop) {
+        activeRemediation = nil
       }
     case .closed(let id, _, _, _), .withdrawn(let id, _, _), .escalated(let id, _), .contained(let id, _, _, _):
       let knowledge = start(.knowledge, "knowledge", of: id, &telemetry)
@@ -97,10 +99,10 @@ package struct HealerTracer: Sendable {
   }
 
   private func recordPlan(
-    _ remedy: Remedy, in id: Incident.ID, _ status: SpanStatus, _ telemetry: inout TelemetryEffects
+    _ remediation: Remediation, in id: Incident.ID, _ status: SpanStatus, _ telemetry: inout TelemetryEffects
   ) {
     let plan = start(.plan, "plan", of: id, &telemetry)
-    telemetry.append(.annotate(plan, "mape_k.action_type", .text(remedy.label)))
+    telemetry.append(.annotate(plan, "mape_k.action_type", .text(remediation.label)))
     telemetry.append(.end(plan, status))
   }
 
@@ -130,7 +132,7 @@ package struct HealerTracer: Sendable {
       keptSubject = decision.subject
       telemetry.append(.start(Self.keptDecision, parent: .incoming))
       telemetry.append(.annotate(Self.keptDecision, "mape_k.phase", .text("knowledge")))
-      telemetry.append(.annotate(Self.keptDecision, "mape_k.action_type", .text(decision.remedy.label)))
+      telemetry.append(.annotate(Self.keptDecision, "mape_k.action_type", .text(decision.remediation.label)))
     }
   }
 

@@ -7,11 +7,11 @@ package struct HealingDecision: Hashable, Sendable {
   /// The first byte of the log entry. It differs from that of every key-value command.
   private static let marker: UInt8 = 0xFE
 
-  package let remedy: Remedy
+  package let remediation: Remediation
   package let subject: NodeID
 
-  package init(_ remedy: Remedy, _ subject: NodeID) {
-    self.remedy = remedy
+  package init(_ remediation: Remediation, _ subject: NodeID) {
+    self.remediation = remediation
     self.subject = subject
   }
 
@@ -19,7 +19,7 @@ package struct HealingDecision: Hashable, Sendable {
   package var bytes: [UInt8] {
     var writer = WireWriter()
     writer.write(Self.marker)
-    writer.write(remedy.rawValue)
+    writer.write(remediation.rawValue)
     writer.write(subject.rawValue)
     return writer.bytes
   }
@@ -27,10 +27,11 @@ package struct HealingDecision: Hashable, Sendable {
   /// Decodes the command of a log entry. Returns nil if it is another kind of command.
   package init?(_ bytes: [UInt8]) {
     var reader = WireReader(bytes)
-    guard (try? reader.byte()) == Self.marker, let remedy = try? reader.one(of: ManagedSystem.cluster.remedies),
+    guard (try? reader.byte()) == Self.marker,
+      let remediation = try? reader.one(of: ManagedSystem.cluster.remediations),
       let subject = try? reader.word32(), (try? reader.end()) != nil
     else { return nil }
-    self.init(remedy, NodeID(subject))
+    self.init(remediation, NodeID(subject))
   }
 }
 
@@ -48,10 +49,10 @@ struct DecisionHistory: Sendable {
 
   /// Returns whether the remediation was applied too recently. Leadership transfers share one cooldown, because an
   /// overload moves with the leader.
-  func isCoolingDown(_ remedy: Remedy, on node: NodeID, cooldown: Nanoseconds, at now: Instant) -> Bool {
+  func isCoolingDown(_ remediation: Remediation, on node: NodeID, cooldown: Nanoseconds, at now: Instant) -> Bool {
     let memory = cooldown * Int64(Self.maxDoublings << Self.maxDoublings)
     let recent = decisions.filter {
-      $0.decision.remedy == remedy && ($0.decision.subject == node || remedy == .transferLeadership)
+      $0.decision.remediation == remediation && ($0.decision.subject == node || remediation == .transferLeadership)
         && now - $0.at < memory
     }
     guard let last = recent.last else { return false }
@@ -60,7 +61,9 @@ struct DecisionHistory: Sendable {
 
   /// Returns when the node was last replaced or removed, or the earliest instant if it was not.
   func lastFailure(of node: NodeID) -> Instant {
-    let last = decisions.last { $0.decision.subject == node && [.replace, .remove].contains($0.decision.remedy) }
+    let last = decisions.last {
+      $0.decision.subject == node && [.replace, .remove].contains($0.decision.remediation)
+    }
     return last?.at ?? Instant(nanoseconds: .min)
   }
 }

@@ -17,8 +17,10 @@ package struct IncidentTracer: Sendable {
     SpanKey(.incident, UInt64(loop) << 32 | UInt64(incident.rawValue))
   }
 
-  package static func span(of ticket: Ticket, _ remedy: Remedy, on subject: NodeID, loop: UInt32) -> SpanKey {
-    let type = loop == HealerTracer.loop ? .remediation : remedy.spanType
+  package static func span(of ticket: Ticket, _ remediation: Remediation, on subject: NodeID, loop: UInt32)
+    -> SpanKey
+  {
+    let type = loop == HealerTracer.loop ? .remediation : remediation.spanType
     return SpanKey(type, UInt64(loop) << 32 | UInt64(ticket.rawValue), subject.rawValue)
   }
 
@@ -35,17 +37,17 @@ package struct IncidentTracer: Sendable {
       telemetry.append(.annotate(key(id), "mape_k.subject", .host(subject)))
       guard cause.isFault else { return }
       telemetry.append(.add(SeriesKey(.mapekAnomalies, cause.label, mode == .critical ? "critical" : "warning")))
-    case .began(let ticket, let remedy, let subject, let id):
-      let action = Self.span(of: ticket, remedy, on: subject, loop: loop)
+    case .began(let ticket, let remediation, let subject, let id):
+      let action = Self.span(of: ticket, remediation, on: subject, loop: loop)
       actions[action] = now
       telemetry.append(.start(action, parent: .key(key(id))))
-      telemetry.append(.annotate(action, "mape_k.action_type", .text(remedy.label)))
-    case .ended(let ticket, let remedy, let subject, let outcome, _):
-      let action = Self.span(of: ticket, remedy, on: subject, loop: loop)
+      telemetry.append(.annotate(action, "mape_k.action_type", .text(remediation.label)))
+    case .ended(let ticket, let remediation, let subject, let outcome, _):
+      let action = Self.span(of: ticket, remediation, on: subject, loop: loop)
       guard let since = actions.removeValue(forKey: action) else { return }
       let status: StaticText = outcome == .done ? "done" : outcome == .failed ? "failed" : "refused"
       telemetry.append(.end(action, outcome == .done ? .ok : .error(status)))
-      telemetry.append(.add(SeriesKey(.mapekActions, remedy.label, status)))
+      telemetry.append(.add(SeriesKey(.mapekActions, remediation.label, status)))
       telemetry.append(.observe(SeriesKey(.mapekCycleDuration, "execute"), now - since, exemplar: action))
     case .contained(let id, _, _, let time):
       telemetry.append(.annotate(key(id), "mape_k.contained", .flag(true)))
@@ -57,8 +59,8 @@ package struct IncidentTracer: Sendable {
     case .withdrawn(let id, _, _):
       telemetry.append(.end(key(id), .unset))
       open[key(id)] = nil
-    case .handedOver(let id, _):
-      telemetry.append(.annotate(key(id), "mape_k.handed_over", .flag(true)))
+    case .alerted(let id, _):
+      telemetry.append(.annotate(key(id), "mape_k.alerted", .flag(true)))
       if let cause = open[key(id)]?.cause { telemetry.append(.add(SeriesKey(.mapekAlerts, cause.label))) }
     case .observed, .checked, .escalated, .changedMode, .threshold: break
     }
@@ -74,7 +76,7 @@ package struct IncidentTracer: Sendable {
   }
 }
 
-extension Remedy {
+extension Remediation {
   fileprivate var spanType: SpanType {
     switch self {
     case .restart: .restart

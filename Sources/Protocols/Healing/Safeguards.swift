@@ -54,26 +54,27 @@ struct Safeguards {
   let now: Instant
 
   /// Returns the reason why the remediation cannot start now; nil if it can.
-  func obstacle(to remedy: Remedy, on node: NodeID, against cause: Cause) -> Obstacle? {
+  func obstacle(to remediation: Remediation, on node: NodeID, against cause: Cause) -> Obstacle? {
     guard let subject = view[node], subject.role != .spare else { return .impossible("the node is not a member") }
-    if let reason = impossibility(of: remedy, on: subject) { return .impossible(reason) }
-    if let reason = danger(of: remedy, to: node) { return .unsafe(reason) }
-    if settings.applies(.commonCause), remedy.isDisruptive || remedy == .replace,
+    if let reason = impossibility(of: remediation, on: subject) { return .impossible(reason) }
+    if let reason = danger(of: remediation, to: node) { return .unsafe(reason) }
+    if settings.applies(.commonCause), remediation.isDisruptive || remediation == .replace,
       view.voters.count(where: { $0.symptoms.contains(cause) }) * 2 > view.voters.count
     {
       return .unsafe("most voters have the same symptom")
     }
     // In an outage of the identity servers, the certificates of all nodes expire one after another.
-    if settings.applies(.commonCause), remedy == .replace, cause == .identityExpiring, subject.mayRenewIdentity {
+    if settings.applies(.commonCause), remediation == .replace, cause == .identityExpiring, subject.mayRenewIdentity
+    {
       return .unsafe("the identity servers may be unavailable")
     }
-    return reasonToWait(with: remedy, on: subject).map(Obstacle.premature)
+    return reasonToWait(with: remediation, on: subject).map(Obstacle.premature)
   }
 
-  private func impossibility(of remedy: Remedy, on subject: Member) -> String? {
-    guard settings.loop.remedies.contains(remedy) else { return "the scenario does not allow it" }
+  private func impossibility(of remediation: Remediation, on subject: Member) -> String? {
+    guard settings.loop.remediations.contains(remediation) else { return "the scenario does not allow it" }
     let isLeader = subject.node == view.leader
-    switch remedy {
+    switch remediation {
     case .transferLeadership where !isLeader: return "the node is not the leader"
     case .transferLeadership where successor == nil: return "no healthy voter can take over"
     case .replace where isLeader, .remove where isLeader, .rebuild where isLeader: return "the node is the leader"
@@ -83,34 +84,36 @@ struct Safeguards {
     case .replace where view.voters.count > view.size: return nil
     case .addVoter where view.voters.count >= view.size: return "no voter is missing"
     case .replace, .addVoter:
-      return spare(replacing: remedy == .replace ? subject.node : nil) == nil
+      return spare(replacing: remediation == .replace ? subject.node : nil) == nil
         ? "no suitable spare is available" : nil
     default: return nil
     }
   }
 
   /// Returns how the remediation would endanger the quorum or the size of the cluster; nil if it would not.
-  func danger(of remedy: Remedy, to node: NodeID) -> String? {
+  func danger(of remediation: Remediation, to node: NodeID) -> String? {
     let voters = view.voters
-    if settings.applies(.quorum), !view.hasQuorum, remedy != .renewIdentity { return "there is no quorum" }
+    if settings.applies(.quorum), !view.hasQuorum, remediation != .renewIdentity { return "there is no quorum" }
     guard view[node]?.role == .voter else { return nil }
-    if remedy == .remove, settings.applies(.minimumSize), voters.count <= view.size {
+    if remediation == .remove, settings.applies(.minimumSize), voters.count <= view.size {
       return "the cluster would have fewer than \(view.size) voters"
     }
-    guard settings.applies(.quorum), remedy == .remove || remedy.isDisruptive else { return nil }
+    guard settings.applies(.quorum), remediation == .remove || remediation.isDisruptive else { return nil }
     // A voter that has lost its data is not part of any quorum.
-    if remedy == .rebuild, view[node]?.symptoms.contains(.damagedDisk) == true { return nil }
+    if remediation == .rebuild, view[node]?.symptoms.contains(.damagedDisk) == true { return nil }
     let remaining = voters.count { $0.node != node && $0.canVote }
-    let total = remedy == .remove ? voters.count - 1 : voters.count
+    let total = remediation == .remove ? voters.count - 1 : voters.count
     return remaining * 2 > total ? nil : "the other voters would not be a quorum"
   }
 
-  private func reasonToWait(with remedy: Remedy, on subject: Member) -> String? {
+  private func reasonToWait(with remediation: Remediation, on subject: Member) -> String? {
     if view.isChanging { return "a membership change is in progress" }
     if settings.applies(.rollingRestart), isInRollingRestart(subject) { return "a rolling restart is in progress" }
-    if settings.applies(.catchUp), remedy == .restart, subject.isCatchingUp { return "the node is catching up" }
-    guard settings.applies(.cooldown), ![.replace, .remove, .addVoter].contains(remedy) else { return nil }
-    let isCoolingDown = history.isCoolingDown(remedy, on: subject.node, cooldown: settings.cooldown, at: now)
+    if settings.applies(.catchUp), remediation == .restart, subject.isCatchingUp {
+      return "the node is catching up"
+    }
+    guard settings.applies(.cooldown), ![.replace, .remove, .addVoter].contains(remediation) else { return nil }
+    let isCoolingDown = history.isCoolingDown(remediation, on: subject.node, cooldown: settings.cooldown, at: now)
     return isCoolingDown ? "it was tried recently" : nil
   }
 

@@ -27,8 +27,8 @@ package struct SharedExperience: Sendable {
     case tries, successes, milliseconds
   }
 
-  private static func key(_ cause: Cause, _ remedy: Remedy, _ count: Count) -> UInt64 {
-    UInt64(cause.rawValue) << 16 | UInt64(remedy.rawValue) << 8 | count.rawValue
+  private static func key(_ cause: Cause, _ remediation: Remediation, _ count: Count) -> UInt64 {
+    UInt64(cause.rawValue) << 16 | UInt64(remediation.rawValue) << 8 | count.rawValue
   }
 
   /// The latest timestamp in this state.
@@ -42,14 +42,14 @@ package struct SharedExperience: Sendable {
     var experience = Experience()
     for entry in counts.entries {
       guard let cause = causes.first(numbered: UInt8(truncatingIfNeeded: entry.key >> 16)),
-        let remedy = system.remedies.first(numbered: UInt8(truncatingIfNeeded: entry.key >> 8)),
+        let remediation = system.remediations.first(numbered: UInt8(truncatingIfNeeded: entry.key >> 8)),
         let count = Count(rawValue: entry.key & 0xFF)
       else { continue }
       let value = Int64(clamping: entry.value.value)
       switch count {
-      case .tries: experience[cause, remedy].tries = value
-      case .successes: experience[cause, remedy].successes = value
-      case .milliseconds: experience[cause, remedy].milliseconds = value
+      case .tries: experience[cause, remediation].tries = value
+      case .successes: experience[cause, remediation].successes = value
+      case .milliseconds: experience[cause, remediation].milliseconds = value
       }
     }
     for metric in thresholds.keys {
@@ -84,16 +84,17 @@ package struct SharedExperience: Sendable {
       guard open.contains(incident) else { return nil }
       delta.open = open.remove(incident)
       delta.balance = balance.add(-1, by: replica)
-    case .checked(let cause, let remedy, let success, let time):
-      add(1, to: Self.key(cause, remedy, .tries), as: replica, &delta)
+    case .checked(let cause, let remediation, let success, let time):
+      add(1, to: Self.key(cause, remediation, .tries), as: replica, &delta)
       if success {
-        add(1, to: Self.key(cause, remedy, .successes), as: replica, &delta)
+        add(1, to: Self.key(cause, remediation, .successes), as: replica, &delta)
         add(
-          UInt64(clamping: time.count / 1_000_000), to: Self.key(cause, remedy, .milliseconds), as: replica, &delta)
+          UInt64(clamping: time.count / 1_000_000), to: Self.key(cause, remediation, .milliseconds), as: replica,
+          &delta)
       }
     case .threshold(let metric, let share):
       delta.thresholds = thresholds.write(UInt64(clamping: share), under: UInt64(metric.rawValue), at: moment())
-    case .observed, .contained, .began, .ended, .escalated, .handedOver, .changedMode: return nil
+    case .observed, .contained, .began, .ended, .escalated, .alerted, .changedMode: return nil
     }
     delta.known[replica] = known.next(replica).number
     return delta

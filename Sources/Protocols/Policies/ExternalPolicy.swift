@@ -1,12 +1,12 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineLanguage
 import FaultlineNode
 
 /// A policy that runs in child processes. docs/reference/policy-protocol.md describes the JSON Lines protocol.
 ///
 /// Each loop has its own copy of this value, and so gets its own process on the first call. Used only from the thread
 /// of its run. Virtual time is paused while a process computes, so the process needs no tracing.
-package struct ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
+package struct ExternalPolicy: RemediationPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
   /// The processes of all loops in the run.
   package let processes: PolicyProcesses
   private let nodes: [String]
@@ -31,10 +31,10 @@ package struct ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @un
   package mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice {
     var line = header("plan", question.asker, &context)
     line += #","cause":"\#(question.cause.word)","subject":"\#(nodes[question.subject.index])""#
-    line += #","remedies":\#(list(question.remedies.map(\.word)))"#
+    line += #","remediations":\#(list(question.remediations.map(\.word)))"#
     if let cluster = question.cluster {
-      let reasons = question.remedies.compactMap { remedy in
-        question.unsafeRemedies[remedy].map { #""\#(remedy.word)":"\#($0)""# }
+      let reasons = question.remediations.compactMap { remediation in
+        question.unsafeRemediations[remediation].map { #""\#(remediation.word)":"\#($0)""# }
       }
       line += #","unsafe":{\#(reasons.joined(separator: ","))}"#
       line += #","observation":{\#(members(of: cluster, context.settings.system))}}"#
@@ -43,10 +43,10 @@ package struct ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @un
       line += #","observation":{\#(members(of: question.situation)),"failed_calls":\#(failures)}}"#
     }
     let response = try exchange(line)
-    let expected = #"{"remedy": "\#(question.remedies[0].word)"} or {"wait": SECONDS}"#
+    let expected = #"{"remediation": "\#(question.remediations[0].word)"} or {"wait": SECONDS}"#
     guard response.map?.count == 1 else { throw invalidResponse(expected) }
-    let known = question.cluster == nil ? question.remedies : context.settings.system.remedies
-    if let word = response["remedy"] { return .act(try member(of: known, named: word, by: \.word)) }
+    let known = question.cluster == nil ? question.remediations : context.settings.system.remediations
+    if let word = response["remediation"] { return .act(try member(of: known, named: word, by: \.word)) }
     guard let wait = response["wait"], wait.text == nil, let seconds = Double(wait.description),
       (0...1e9).contains(seconds)
     else { throw invalidResponse(expected) }
@@ -66,12 +66,12 @@ package struct ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @un
 
   package mutating func control(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Command]
   {
-    let expected = #"{"actions": [{"remedy" or "revoke": REMEDY, "subject": NODE}, …]}"#
+    let expected = #"{"actions": [{"remediation" or "revoke": REMEDIATION, "subject": NODE}, …]}"#
     let response = try exchange(line("loop", observation, &context))
-    return try entries("actions", of: response, keys: ["remedy", "revoke"], expected).map { entry in
-      let remedy = try member(
-        of: context.settings.system.remedies, named: entry["remedy"] ?? entry["revoke"], by: \.word)
-      return Command(remedy, try subject(of: entry, observation), revokes: entry["revoke"] != nil)
+    return try entries("actions", of: response, keys: ["remediation", "revoke"], expected).map { entry in
+      let remediation = try member(
+        of: context.settings.system.remediations, named: entry["remediation"] ?? entry["revoke"], by: \.word)
+      return Command(remediation, try subject(of: entry, observation), revokes: entry["revoke"] != nil)
     }
   }
 
@@ -124,7 +124,7 @@ package struct ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @un
       list(observation.readings.filter { $0.series.metric == metric }.map { nodes[$0.series.subject.index] })
     }
     let active = observation.active.map {
-      #"{"remedy":"\#($0.remedy.word)","subject":"\#(nodes[$0.subject.index])"}"#
+      #"{"remediation":"\#($0.remediation.word)","subject":"\#(nodes[$0.subject.index])"}"#
     }
     var line = header(type, observation.node, &context)
     if let cluster = observation.cluster {

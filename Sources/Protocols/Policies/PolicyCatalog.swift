@@ -13,7 +13,7 @@ package enum PolicyCatalog {
   package static func add(_ base: any HealingPolicy) {
     let policy = Policy(base)
     precondition(
-      !policy.phases.isEmpty, "\(policy.name) must adopt RemedyPlanner, FaultAnalyzer or LoopController")
+      !policy.phases.isEmpty, "\(policy.name) must adopt RemediationPlanner, FaultAnalyzer or LoopController")
     policies.withLock { policies in
       precondition(!policies.contains(policy), "a policy named \(policy.name) is already registered")
       policies.append(policy)

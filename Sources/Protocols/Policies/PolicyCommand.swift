@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineLanguage
 import FaultlineSystem
 
 /// The scenario settings for a policy implemented by an external program in any language.

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineLanguage
 
 extension Key {
   /// Returns the `policy` key. Its value is the name of a policy, or a map that describes an external program.
@@ -9,7 +9,7 @@ extension Key {
   ///   - names: the included policies, as the documentation lists them.
   ///   - external: the keys of an external policy.
   package static func policy(
-    among policies: [Policy], permanent: [Remedy] = [], documented names: String,
+    among policies: [Policy], permanent: [Remediation] = [], documented names: String,
     external: Section<PolicyCommand> = PolicyCommand.keys,
     _ policy: any WritableKeyPath<Settings, Policy> & Sendable,
     _ command: any WritableKeyPath<Settings, PolicyCommand?> & Sendable
@@ -41,32 +41,33 @@ extension Key {
 extension Policy {
   /// The value of the `policy` key that selects this policy.
   package var written: Tree {
-    guard let permanentRemedies else { return .word(name) }
-    return .map("always", .list(permanentRemedies.map { .plain($0.word) }))
+    guard let permanentRemediations else { return .word(name) }
+    return .map("always", .list(permanentRemediations.map { .plain($0.word) }))
   }
 
-  fileprivate static func always(_ field: Field, among remedies: [Remedy]) throws(ScenarioError) -> Policy {
+  fileprivate static func always(_ field: Field, among remediations: [Remediation]) throws(ScenarioError) -> Policy
+  {
     let list = try FieldReader(field.value, name: field.name, keys: ["always"]).required("always")
     var words: [String] = []
     for element in try list.list("a list of remediation actions, such as [throttle]") {
-      words.append(try element.word(of: remedies.map(\.word)))
+      words.append(try element.word(of: remediations.map(\.word)))
     }
-    return always(remedies.filter { words.contains($0.word) })
+    return always(remediations.filter { words.contains($0.word) })
   }
 }
 
-extension Format<RemedySet> {
-  package static func remedies(of system: ManagedSystem) -> Format {
-    let all = system.remedies
+extension Format<RemediationSet> {
+  package static func remediations(of system: ManagedSystem) -> Format {
+    let all = system.remediations
     let names = all.map(\.word)
     return Format(
       read: { field throws(ScenarioError) in
-        var remedies: RemedySet = []
+        var remediations: RemediationSet = []
         for element in try field.list("a list of remediation actions, such as [restart]") {
           let word = try element.word(of: names)
-          for remedy in all where remedy.word == word { remedies.insert(RemedySet(remedy)) }
+          for remediation in all where remediation.word == word { remediations.insert(RemediationSet(remediation)) }
         }
-        return all.allSatisfy(remedies.contains) ? .all : remedies
+        return all.allSatisfy(remediations.contains) ? .all : remediations
       },
       write: { Tree.list(all.filter($0.contains).map { .plain($0.word) }) },
       schema: ["type": "array", "items": ["enum": .words(names)]])

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineLanguage
 import FaultlineNode
 import FaultlineSystem
 import Foundation

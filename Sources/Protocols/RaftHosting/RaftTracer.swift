@@ -23,7 +23,7 @@ import FaultlineTelemetry
   /// Copies of `telemetry`, `measures` and `isTraced` from the current step's context.
   @usableFromInline package var isOn = false, measures = false, isTraced = false
   /// The remediation in progress, whose trace includes the snapshots for its subject and for learners.
-  package var remediation: (span: SpanKey, subject: NodeID)?
+  package var activeRemediation: (span: SpanKey, subject: NodeID)?
   private let servers: Int
   private let heals: Bool
   /// The spans of the control loop's uncommitted decisions, in log order.
@@ -82,8 +82,8 @@ import FaultlineTelemetry
       let span = SpanKey(.sendSnapshot, request.name.lastIndex, member.rawValue)
       guard exchange(&peers[member.index].lastSnapshot, with: span.number) != span.number else { return span }
       telemetry.end(&peers[member.index].snapshot, .error("superseded"))
-      let isRemediated = remediation?.subject == member || !raft.configuration.isVoter(member)
-      let parent = isRemediated ? remediation?.span : nil
+      let isRemediated = activeRemediation?.subject == member || !raft.configuration.isVoter(member)
+      let parent = isRemediated ? activeRemediation?.span : nil
       telemetry.start(span, parent: parent.map { .key($0) }, as: &peers[member.index].snapshot)
       telemetry.append(.annotate(span, "raft.snapshot.size", .integer(Int64(clamping: request.name.size))))
       return span

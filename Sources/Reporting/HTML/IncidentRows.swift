@@ -54,7 +54,7 @@ struct IncidentRows {
       let row = reserve(from: start, until: max(time.upperBound, start + length))
       let details = [
         label, "diagnosed by \(incident.node) at \(HumanFormat.moment(incident.atNS))", incident.diagnosedBy,
-        incident.handedOver.map { "handed over \($0)" }, incident.end,
+        incident.alerted.map { "alerted \($0)" }, incident.end,
       ]
       let isResolved = ["closed", "contained"].contains(incident.end)
       bars.append(
@@ -80,13 +80,13 @@ struct IncidentRows {
   {
     var steps = ["\(incident.subject): \(incident.cause.inWords)"]
     for action in incident.actions {
-      let isReplacement = action.remedy == "replace" && action.outcome == "done"
+      let isReplacement = action.remediation == "replace" && action.outcome == "done"
       let successor = isReplacement ? group?.firstNewVoter(from: action.atNS, until: time.upperBound) : nil
       let outcome = action.isOpen || action.outcome == "done" ? "" : " \(action.outcome)"
-      let step = successor.map { "replaced by \($0)" } ?? action.remedy.inWords + outcome
+      let step = successor.map { "replaced by \($0)" } ?? action.remediation.inWords + outcome
       if !steps.contains(step) { steps.append(step) }
     }
-    return steps.joined(separator: " → ") + (incident.handedOver == nil ? "" : " (alert)")
+    return steps.joined(separator: " → ") + (incident.alerted == nil ? "" : " (alert)")
   }
 
   private static func marks(_ incident: RunSummary.Incident, during time: ClosedRange<Int64>, _ group: GroupRecord?)
@@ -96,7 +96,7 @@ struct IncidentRows {
       notice.node == incident.node && notice.subject == incident.subject && time.contains(notice.atNS)
     }
     var marks = incident.actions.map {
-      Mark(at: $0.atNS, kind: .action, title: "\($0.remedy.inWords) \($0.subject): \($0.outcome)")
+      Mark(at: $0.atNS, kind: .action, title: "\($0.remediation.inWords) \($0.subject): \($0.outcome)")
     }
     for refusal in group?.refusals ?? [] where belongs(refusal) {
       marks.append(

@@ -147,7 +147,7 @@ extension RunStory {
       collected += incident.actions.map {
         KeyEvent(
           at: $0.atNS, subject: incident.node,
-          clause: "\(incident.node): \($0.remedy) of \($0.subject), \($0.isOpen ? "in progress" : $0.outcome)")
+          clause: "\(incident.node): \($0.remediation) of \($0.subject), \($0.isOpen ? "in progress" : $0.outcome)")
       }
       if let end = incident.endNS {
         let early = faultsStillActive(as: incident).map { ", though “\($0)” is still active" }.joined()

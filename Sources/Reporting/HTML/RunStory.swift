@@ -126,7 +126,7 @@ package struct RunStory {
       let first = group[0]
       let count = group.count
       let times = group.prefix(4).map { HumanFormat.moment($0.atNS) }.joined(separator: ", ")
-      let actionNames = Set(group.flatMap(\.actions).map(\.remedy)).sorted()
+      let actionNames = Set(group.flatMap(\.actions).map(\.remediation)).sorted()
       var sentence =
         "\(first.node) diagnosed \(first.cause.inWords) of \(first.subject) \(count) times (at \(times)\(count > 4 ? ", …" : ""))"
       if !actionNames.isEmpty { sentence += ", applied \(Self.list(actionNames))" }

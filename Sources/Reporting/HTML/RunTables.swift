@@ -102,16 +102,16 @@ struct RunTables {
     let rows: [[Cell]] = summary.incidents.map { incident in
       let actions = incident.actions.map { action in
         let whose = action.subject == incident.subject ? "" : " \(action.subject)"
-        return (action.atNS, " \(action.remedy)\(whose): \(action.isOpen ? "in progress" : action.outcome)")
+        return (action.atNS, " \(action.remediation)\(whose): \(action.isOpen ? "in progress" : action.outcome)")
       }
       let length = incident.endNS.map { " after \(HumanFormat.duration($0 - incident.atNS))" } ?? ""
-      let handOver = incident.handedOver.map { ["handed over \($0)"] } ?? []
+      let alert = incident.alerted.map { ["alerted \($0)"] } ?? []
       let early = story.faultsStillActive(as: incident).map { "✗ while “\($0)” was still active" }
       return [
         .moment(incident.atNS), .text(incident.node),
         .lines(["\(incident.cause.inWords) of \(incident.subject)", incident.diagnosedBy ?? ""]),
         .text(incident.isTrue ? "a fault explains it" : "no fault explains it"), .moments(actions),
-        .lines([incident.end + length, incident.closedBy ?? ""] + handOver + early),
+        .lines([incident.end + length, incident.closedBy ?? ""] + alert + early),
       ]
     }
     table(

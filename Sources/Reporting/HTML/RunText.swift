@@ -19,7 +19,7 @@ package struct RunText {
     lines += lanes
     lines += before
     lines += record.summary.incidents.prefix(4).map { incident in
-      let actionNames = incident.actions.map(\.remedy).joined(separator: ", ")
+      let actionNames = incident.actions.map(\.remediation).joined(separator: ", ")
       return "  ✚ \(HumanFormat.moment(incident.atNS)) \(incident.node): \(incident.cause) of \(incident.subject)"
         + "\(RunStory.parenthetical(incident.diagnosedBy))\(actionNames.isEmpty ? "" : " — \(actionNames)")"
         + ", \(incident.end)\(RunStory.parenthetical(incident.closedBy))"

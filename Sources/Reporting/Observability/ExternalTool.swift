@@ -2,7 +2,7 @@ import FaultlineRun
 import FaultlineSystem
 import Foundation
 
-/// An error from a telemetry export or an alert rehearsal.
+/// An error from a telemetry export or an alert evaluation.
 package enum ObservabilityError: Error, CustomStringConvertible {
   case badInput(String)
   case missingTool(String)

@@ -12,9 +12,9 @@ extension TerminalReport {
       let whose = incident.subject == incident.node ? "" : " of \(incident.subject)"
       let what = "\(incident.cause.inWords)\(whose)"
       var story = incident.actions.map { action in
-        action.remedy + (action.isOpen ? " in progress" : action.outcome == "done" ? "" : " \(action.outcome)")
+        action.remediation + (action.isOpen ? " in progress" : action.outcome == "done" ? "" : " \(action.outcome)")
       }
-      if let reason = incident.handedOver { story.append("handed over \(reason)") }
+      if let reason = incident.alerted { story.append("alerted \(reason)") }
       let length = HumanFormat.duration((incident.endNS ?? incident.atNS) - incident.atNS)
       story.append(incident.isOpen ? incident.end : "\(incident.end) after \(length)")
       terminal.line(
@@ -29,7 +29,7 @@ extension TerminalReport {
     let rest = summary.incidents.count - Self.maxIncidents
     if rest > 0 { terminal.line([StyledText("and \(rest) more, in summary.json", .faint)], indent: 4) }
     // The alerts of the incidents above are already shown.
-    let shown = summary.incidents.prefix(Self.maxIncidents).contains { $0.handedOver != nil }
+    let shown = summary.incidents.prefix(Self.maxIncidents).contains { $0.alerted != nil }
     for (what, notices) in [
       ("refused", summary.group?.refusals ?? []), ("alert:", shown ? [] : summary.group?.alerts ?? []),
     ] {

@@ -121,7 +121,7 @@ package struct TerminalReport {
       // These are shown only if they are not zero.
       let rare = [
         "membership_changes", "membership_changes_open", "leadership_transfers", "lost_changes", "lost_writes",
-        "replacements", "refused_remedies", "time_without_redundancy", "majority_unavailability",
+        "replacements", "refused_remediations", "time_without_redundancy", "majority_unavailability",
       ]
       if measure[.mean] == 0, rare.contains(measure.name) { continue }
       let precision = measure.precision.map { [StyledText(", \($0)", .faint)] } ?? []

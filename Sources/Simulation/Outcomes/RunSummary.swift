@@ -70,7 +70,7 @@ package struct RunSummary: Hashable, Sendable {
   package struct Incident: Hashable, Sendable, Codable {
     package struct Action: Hashable, Sendable, Codable {
       package var atNS: Int64
-      package var remedy: String
+      package var remediation: String
       package var subject: String
       /// The action's outcome, such as `done` or `failed`; `open` if it was still in progress when the run ended.
       package var outcome = "open"
@@ -78,12 +78,12 @@ package struct RunSummary: Hashable, Sendable {
 
       private enum CodingKeys: String, CodingKey {
         case atNS = "at_ns"
-        case remedy, subject, outcome
+        case remediation, subject, outcome
       }
 
-      package init(atNS: Int64, remedy: String, subject: String) {
+      package init(atNS: Int64, remediation: String, subject: String) {
         self.atNS = atNS
-        self.remedy = remedy
+        self.remediation = remediation
         self.subject = subject
       }
     }
@@ -105,7 +105,7 @@ package struct RunSummary: Hashable, Sendable {
     /// The measurement that ended the incident; nil if there was none.
     package var closedBy: String?
     /// When and why the incident was escalated to an operator (`after 30.0 s, because …`); nil if it was not.
-    package var handedOver: String?
+    package var alerted: String?
 
     private enum CodingKeys: String, CodingKey {
       case node
@@ -116,7 +116,7 @@ package struct RunSummary: Hashable, Sendable {
       case actions, end
       case endNS = "end_ns"
       case closedBy = "end_by"
-      case handedOver = "handed_over"
+      case alerted = "alerted"
     }
 
     package init(node: String, atNS: Int64, cause: String, subject: String, isTrue: Bool) {

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineSystem
 
 /// Support for Compose files, which an executable registers in the `Catalog` along with the `server` program.

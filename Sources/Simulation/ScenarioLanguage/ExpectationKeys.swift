@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineHistories
-import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 
 /// The parameters of a fault other than its action: its name, injection time and duration.

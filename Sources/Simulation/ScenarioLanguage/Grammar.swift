@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlineScenarios
 
 /// The scenario keywords that are not declared as a `Key`, such as fault and expectation names.

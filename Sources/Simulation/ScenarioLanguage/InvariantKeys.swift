@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 

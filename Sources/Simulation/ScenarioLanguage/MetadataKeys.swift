@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineScenarios
 
 /// The top-level keys for `scripts/scenarios.py`. They are validated, but not stored in the scenario.

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 
 /// Reads zones and racks, which are groups of nodes that can fail together.

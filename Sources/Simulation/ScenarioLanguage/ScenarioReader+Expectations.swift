@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineHistories
-import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios

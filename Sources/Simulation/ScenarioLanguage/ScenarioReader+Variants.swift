@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineScenarios
 
 /// Parses variants, which are alternative settings with which nodes can be restarted.

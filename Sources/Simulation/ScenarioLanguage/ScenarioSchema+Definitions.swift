@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 
 extension ScenarioSchema {
   private static let durationPattern = #"([0-9]+(\.[0-9]+)?(ns|us|µs|μs|ms|s|m|h|d))+"#

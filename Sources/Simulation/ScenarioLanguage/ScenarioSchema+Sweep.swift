@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 extension ScenarioSchema {
   static var sweep: SchemaValue {

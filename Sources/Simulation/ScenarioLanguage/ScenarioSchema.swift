@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlineScenarios
 
 /// The scenario format as a JSON Schema (draft 2020-12), for editors. It checks keys, types and syntax. Rules that

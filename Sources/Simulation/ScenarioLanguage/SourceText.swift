@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 #if canImport(Glibc)
 import Glibc

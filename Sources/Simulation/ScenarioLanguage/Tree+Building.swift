@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 extension Tree {
   package var whole: Field { Field(name: "", keyLocation: location, value: self) }

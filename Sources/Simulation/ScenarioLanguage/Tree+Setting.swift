@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 extension Tree {
   /// The pseudo file name in the source locations of command-line settings.

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import Yams
 
 /// Parses YAML with Yams. Every input yields a `Tree` or an error, and memory use is proportional to the input

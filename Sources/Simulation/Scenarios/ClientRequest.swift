@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// A client request and its outcome.
@@ -46,7 +46,7 @@ package struct Utility: Hashable, Sendable {
   /// The utility penalty for doubling the number of nodes in service, as a fraction of the maximum total score.
   package var spare = Ratio(1, 5)
   /// The utility penalty for each disruptive remediation, as an equivalent number of failed requests.
-  package var remedy: UInt64 = 10
+  package var remediation: UInt64 = 10
 
   package init() {}
 
@@ -63,7 +63,7 @@ package struct Utility: Hashable, Sendable {
       "spare", \.spare, .percentage,
       "The utility penalty for using spare nodes. Applies in full if they double the node count for the whole run.")
     Key(
-      "remedy", \.remedy, .integer(0...1_000_000_000),
+      "remediation", \.remediation, .integer(0...1_000_000_000),
       "The utility penalty for each restart, failover or quarantine, as an equivalent number of failed requests."
     )
   }
@@ -72,8 +72,8 @@ package struct Utility: Hashable, Sendable {
   ///
   /// - Parameters:
   ///   - spares: the mean number of spares in service, as a fraction of the other nodes.
-  ///   - remedies: the number of disruptive remediations.
-  package func value(of requests: [ClientRequest], timeout: Nanoseconds, spares: Double = 0, remedies: Int = 0)
+  ///   - remediations: the number of disruptive remediations.
+  package func value(of requests: [ClientRequest], timeout: Nanoseconds, spares: Double = 0, remediations: Int = 0)
     -> Double?
   {
     guard let last = requests.last else { return nil }
@@ -83,7 +83,7 @@ package struct Utility: Hashable, Sendable {
       return sum + whole * (request.time > slowAfter ? slow.double : 1)
     }
     // A request issued while no node is up gets a number but does not appear in the history.
-    let share = (totalScore - Double(remedies) * Double(remedy)) / Double(last.number + 1)
+    let share = (totalScore - Double(remediations) * Double(remediation)) / Double(last.number + 1)
     return 100 * max(share - spares * spare.double, 0)
   }
 }

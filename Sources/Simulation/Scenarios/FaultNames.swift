@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 
 /// Human-readable fault names for reports, such as `partition leader→others at 10s`.

@@ -71,8 +71,8 @@ extension Scenario {
   }
 
   /// The scenario with a loop that applies no remediation; nil if it has no loop.
-  package var withoutRemedies: Scenario? {
-    guard let settings = cluster.program.settings.withoutRemedies else { return nil }
+  package var withoutRemediations: Scenario? {
+    guard let settings = cluster.program.settings.withoutRemediations else { return nil }
     var scenario = self
     scenario.cluster.program = ProgramChoice(settings)
     return scenario

@@ -3,7 +3,7 @@ extension Scenario.Measure {
   package static let ofGroups = [majorityUnavailability, utility, harm, benefit, utilityLost] + ofKnownMembers
   /// The measures that need a `GroupRecord`.
   package static let ofKnownMembers = [
-    diagnosisTime, repairTime, timeWithoutRedundancy, remedies, replacements, refusedRemedies, handOvers,
+    diagnosisTime, repairTime, timeWithoutRedundancy, remediations, replacements, refusedRemediations, alerts,
     falseAlarms,
   ]
 
@@ -17,17 +17,17 @@ extension Scenario.Measure {
     "time_without_redundancy", .duration, "The total time with fewer intact, running voters than configured.")
   package static let replacements = Scenario.Measure(
     "replacements", .count, "The number of times that a node became a voter.")
-  package static let refusedRemedies = Scenario.Measure(
-    "refused_remedies", .count, "The number of remediation requests that were refused as unsafe or impossible.")
+  package static let refusedRemediations = Scenario.Measure(
+    "refused_remediations", .count, "The number of remediation requests that were refused as unsafe or impossible.")
   package static let diagnosisTime = Scenario.Measure(
     "diagnosis_time", .duration,
     "The time from the beginning of a fault until the first diagnosis that identifies it.")
   package static let falseAlarms = Scenario.Measure(
     "false_alarms", .count, "The number of diagnoses that no injected fault explains.")
-  package static let remedies = Scenario.Measure(
-    "remedies", .count, "The number of remediation actions, excluding `release` and `scale_down`.")
-  package static let handOvers = Scenario.Measure(
-    "hand_overs", .count, "The number of incidents handed over to an operator.")
+  package static let remediations = Scenario.Measure(
+    "remediations", .count, "The number of remediation actions, excluding `release` and `scale_down`.")
+  package static let alerts = Scenario.Measure(
+    "alerts", .count, "The number of incidents for which an operator was alerted.")
   package static let utility = Scenario.Measure(
     "utility", .share, needsOperations: true,
     "The overall service quality, as a percentage of the maximum: the total score of all responses, minus "

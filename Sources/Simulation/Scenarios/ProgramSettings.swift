@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
@@ -59,7 +59,7 @@ package protocol ProgramSettings: Hashable, Sendable {
   /// Describes the group that provides the service in a cluster of this size. By default, all nodes are members.
   func group(nodes: Int) -> GroupPlan
   /// The settings of a baseline run, in which the control loop applies no remediation; nil if there is no loop.
-  var withoutRemedies: Self? { get }
+  var withoutRemediations: Self? { get }
 }
 
 /// Program settings that can be overridden for individual nodes. They also support variants, which are alternative
@@ -132,7 +132,7 @@ extension ProgramSettings {
   package var startsProcesses: Bool { Self.usesRealProcesses }
   package func without(node: Int) -> Self? { self }
   package func group(nodes: Int) -> GroupPlan { GroupPlan(members: (0..<nodes).map { NodeID(UInt32($0)) }) }
-  package var withoutRemedies: Self? { nil }
+  package var withoutRemediations: Self? { nil }
 
   package static var name: String { about.name }
   package static var section: String { about.section }

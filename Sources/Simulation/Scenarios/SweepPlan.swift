@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 /// The seeds and the settings with which a sweep runs a scenario.
 package struct SweepPlan: Hashable, Sendable {

@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineHistories
-import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry

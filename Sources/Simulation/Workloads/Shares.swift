@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// The probability distribution from which a workload draws its keys.

@@ -1,6 +1,6 @@
 import FaultlineControlLoop
 import FaultlineEngine
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
@@ -141,13 +141,14 @@ struct HealingStudyTests {
     arguments: [
       (60, 4, 1, .restart, .done, 1), (60.1, 4, 1, .restart, .done, 0), (10, 2, 1, .restart, .done, 0),
       (10, 4, 2, .restart, .done, 1), (10, 4, 1, .failover, .done, 0), (10, 4, 1, .restart, .failed, 0),
-    ] as [(Double, Int, Int, Remedy, ActionOutcome, Int)])
+    ] as [(Double, Int, Int, Remediation, ActionOutcome, Int)])
   func thrash(
-    _ later: Double, _ subject: Int, _ node: Int, _ remedy: Remedy, _ outcome: ActionOutcome, _ expected: Int
+    _ later: Double, _ subject: Int, _ node: Int, _ remediation: Remediation, _ outcome: ActionOutcome,
+    _ expected: Int
   ) throws {
     let study = try Self.study([
       Self.event(30, 1, .ended(.restart, Self.n(4), outcome)),
-      Self.event(30 + later, node, .began(remedy, Self.n(subject), against: .nodeDown, of: Self.n(4))),
+      Self.event(30 + later, node, .began(remediation, Self.n(subject), against: .nodeDown, of: Self.n(4))),
     ])
     #expect(study.thrash == expected)
   }
@@ -164,13 +165,13 @@ struct HealingStudyTests {
   @Test(
     "An incident counts as open if its fault ended long ago and the incident was never closed",
     arguments: [
-      nil, .closed(.nodeDown, n(4)), .withdrawn(.nodeDown, n(4)), .lost(.nodeDown, n(4)), .handedOver(.exhausted),
+      nil, .closed(.nodeDown, n(4)), .withdrawn(.nodeDown, n(4)), .lost(.nodeDown, n(4)), .alerted(.exhausted),
     ]
       as [HealingEvent.Kind?])
   func openIncidents(end: HealingEvent.Kind?) throws {
     let events = [Self.event(30, 1, .diagnosed(.nodeDown, Self.n(4)), incident: 7)]
     let study = try Self.study(events + (end.map { [Self.event(100, 1, $0, incident: 7)] } ?? []))
-    #expect(study.openIncidents == (end == nil || end == .handedOver(.exhausted) ? 1 : 0))
+    #expect(study.openIncidents == (end == nil || end == .alerted(.exhausted) ? 1 : 0))
     let others = [(2, UInt32(7)), (1, 8)].map {
       Self.event(100, $0.0, .closed(.nodeDown, Self.n(4)), incident: $0.1)
     }
@@ -270,7 +271,7 @@ struct HealingStudyTests {
       result.figures.first { $0.measure == measure }?.value(.max)
     }
     #expect(value(.healRate) == 100 && value(.wrongActions) == 0 && value(.falseAlarms) == 0)
-    #expect(value(.thrash) == 0 && value(.incidentsOpen) == 0 && value(.lessonsMissing) == 0)
+    #expect(value(.thrash) == 0 && value(.incidentsOpen) == 0 && value(.staleExperience) == 0)
     #expect(value(.diagnosisTime).map { $0 > 0 && $0 < 40e9 } == true)
   }
 

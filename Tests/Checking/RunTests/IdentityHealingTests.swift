@@ -35,7 +35,7 @@ struct IdentityHealingTests {
   /// Returns the actions of all incidents, such as `identity_revoked n2: replace done`.
   private func actions(_ result: RunResult) -> [String] {
     result.incidents.flatMap { incident in
-      incident.actions.map { "\(incident.cause) \($0.subject): \($0.remedy) \($0.outcome)" }
+      incident.actions.map { "\(incident.cause) \($0.subject): \($0.remediation) \($0.outcome)" }
     }
   }
 

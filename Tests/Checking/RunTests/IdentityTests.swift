@@ -1,7 +1,7 @@
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineIdentity
 import FaultlineIdentityProgram
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarios

@@ -8,7 +8,7 @@ import FaultlineTestTraits
 import Testing
 
 @Suite("Mesh coordinator group")
-struct MeshCouncilTests {
+struct MeshCoordinatorTests {
   /// Runs five nodes in a ring. By default, the first three are coordinators.
   static func mesh(
     _ faults: String, coordinators: String = "[n1, n2, n3]", seed: UInt64 = 1, until seconds: Int64
@@ -16,7 +16,7 @@ struct MeshCouncilTests {
     let plan = try scenario(
       """
       faultline: 1
-      name: council
+      name: coordinators
       duration: 200s
       cluster:
         nodes: 5
@@ -40,7 +40,7 @@ struct MeshCouncilTests {
   /// Returns the nodes that lead the coordinator group.
   static func leaders(_ simulation: Simulation<Mesh, MeshChecker>) -> [Int] {
     (0..<5).filter { node in
-      simulation.program(node).details.contains { "\($0.name)" == "council" && "\($0.value)" == "decides" }
+      simulation.program(node).details.contains { "\($0.name)" == "coordinator" && "\($0.value)" == "decides" }
     }
   }
 
@@ -63,14 +63,18 @@ struct MeshCouncilTests {
     #expect(Self.versions(simulation).count == 1)
     let owners = (0..<200).map { simulation.program(0).registry.owner(of: $0, nodes: 5) }
     #expect(!owners.contains(NodeID(4)))
-    let began = simulation.checker.healingEvents.compactMap { event -> Remedy? in
-      if case .began(let remedy, NodeID(4), against: .nodeDown, of: _) = event.kind { remedy } else { nil }
+    let began = simulation.checker.healingEvents.compactMap { event -> Remediation? in
+      if case .began(let remediation, NodeID(4), against: .nodeDown, of: _) = event.kind {
+        remediation
+      } else {
+        nil
+      }
     }
     #expect(began == [.failover])
     _ = simulation.run(until: .zero + .seconds(150))
     #expect(Self.serviceStates(simulation, of: 4) == Array(repeating: .serving, count: 5))
     #expect(Self.versions(simulation).count == 1 && simulation.checker.violations.isEmpty)
-    #expect(simulation.checker.lessonsMissing(Array(0..<5)) == 0)
+    #expect(simulation.checker.staleExperience(Array(0..<5)) == 0)
   }
 
   @Test(
@@ -119,13 +123,13 @@ struct MeshCouncilTests {
 
   /// Creates a five-node ring whose requests use CPU time and memory.
   static func working(
-    _ faults: String, remedies: String = "[restart, reroute, throttle, failover, quarantine, release]",
+    _ faults: String, remediations: String = "[restart, reroute, throttle, failover, quarantine, release]",
     seed: UInt64 = 1
   ) throws -> Simulation<Mesh, MeshChecker> {
     let plan = try scenario(
       """
       faultline: 1
-      name: council-at-work
+      name: coordinators-at-work
       duration: 200s
       cluster:
         nodes: 5
@@ -136,7 +140,7 @@ struct MeshCouncilTests {
           requests: 40/s
           work: 10ms
           memory: 1MiB
-          healing: {coordinators: 3, interval: 2s, remediations: \(remedies)}
+          healing: {coordinators: 3, interval: 2s, remediations: \(remediations)}
       network: {transport: datagram, latency: 1ms..5ms}
       resources: {memory: 256MiB, idle: 32MiB}
       faults: \(faults)
@@ -172,7 +176,7 @@ struct MeshCouncilTests {
     }
     #expect(killed(simulation) == 0)
     #expect(simulation.recording().faults[0].effects[FaultRecord.Effect.memoryLeaked.rawValue] > 600_000_000)
-    var unremediated = try Self.working(faults, remedies: "[]")
+    var unremediated = try Self.working(faults, remediations: "[]")
     _ = unremediated.run(until: .zero + .seconds(190))
     #expect(killed(unremediated) >= 2 && unremediated.recording().incidents.exits == 0)
   }
@@ -205,7 +209,7 @@ struct MeshCouncilTests {
       let sharedExperience = simulation.program(node).healing.experienceReplica.sharedExperience
       #expect(sharedExperience.open.elements.isEmpty && sharedExperience.balance.value == 0)
     }
-    #expect(simulation.checker.lessonsMissing(Array(0..<5)) == 0 && simulation.checker.violations.isEmpty)
+    #expect(simulation.checker.staleExperience(Array(0..<5)) == 0 && simulation.checker.violations.isEmpty)
   }
 
   @Test("A fork of a mesh with healing continues like the original", .slow, arguments: [30, 60] as [Int64])

@@ -19,7 +19,7 @@ struct MeshHealingTests {
   @Test("A leaving node hands over its keys, even if the control loops apply no remediation", .slow)
   func leave() throws {
     let value = try run(Repository.read("scenarios/mesh/churn.yaml", ("cluster.mesh.healing.policy", "none")))
-    #expect(value(.availability) > 95 && value(.remedies) == 0)
+    #expect(value(.availability) > 95 && value(.remediations) == 0)
   }
 
   @Test("Requests use upstream nodes round-robin, even if each request needs a name lookup", .slow)
@@ -77,7 +77,7 @@ struct MeshHealingTests {
     let scenario = try Repository.read(
       "Tests/Scenarios/mesh/heal-gray-failure.yaml", ("faults", fault), ("cluster.mesh.topology", "full"))
     let value = try run(scenario)
-    #expect(value(.availability) < 95 && value(.remedies) == 0)
+    #expect(value(.availability) < 95 && value(.remediations) == 0)
   }
 
   @Test("Repeatedly paused nodes declare healthy nodes dead with SWIM, and far less often with Lifeguard")

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
@@ -92,7 +92,7 @@ struct NodeSettingsTests {
       """
     let scenario = try scenario(cluster.replacing("\n", with: ""), "{at: 1s, crash: n3}")
     #expect(try run(scenario).group?.memberships.last?.voters.contains("n4") == (leader == "n1"))
-    #expect(try run(#require(scenario.withoutRemedies)).group?.memberships.count == 1)
+    #expect(try run(#require(scenario.withoutRemediations)).group?.memberships.count == 1)
   }
 
   @Test("A variant that turns healing back on keeps the cluster's policy")

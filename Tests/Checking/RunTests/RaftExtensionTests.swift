@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineOutcomes
 import FaultlinePolicies
 import FaultlineRaft

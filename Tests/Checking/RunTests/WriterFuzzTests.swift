@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineHTML
-import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineStore

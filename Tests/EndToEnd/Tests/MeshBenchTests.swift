@@ -18,7 +18,8 @@ struct MeshBenchTests {
   @Test(
     "Remediating a common-cause fault does harm, and the default policy avoids it", .slow, arguments: [false, true])
   func harm(isNaive: Bool) throws {
-    let policy = isNaive ? "{command: [python3, \(Tool.root)/Tests/Policies/gaming.py, first_remedy]}" : "guarded"
+    let policy =
+      isNaive ? "{command: [python3, \(Tool.root)/Tests/Policies/gaming.py, first_remediation]}" : "guarded"
     let run = try MeshRun(
       "faults=[{at: 10s, for: 45s, load: {nodes: all, cpu: 62%, of: host}}]",
       Self.heals.replacing("crash", with: "load"),

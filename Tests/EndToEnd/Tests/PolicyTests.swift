@@ -20,11 +20,11 @@ struct PolicyTests {
       files: ["policy.py": program], options: options)
   }
 
-  private static let failover = "say(remedy='failover') if 'failover' in line['remedies'] else say(wait=2)"
+  private static let failover = "say(remediation='failover') if 'failover' in line['remediations'] else say(wait=2)"
   private static let handlers = [
     "plan": failover,
     "analysis": "say(diagnoses=[{'cause': 'runaway'}] if seen['foreign_cpu'] > 0.5 else [])",
-    "loop": "say(actions=[{'remedy': 'failover' if seen['foreign_cpu'] > 0.5 else 'release'}])",
+    "loop": "say(actions=[{'remediation': 'failover' if seen['foreign_cpu'] > 0.5 else 'release'}])",
   ]
 
   @Test(
@@ -34,7 +34,7 @@ struct PolicyTests {
     let run = try run(
       Self.handlers[phase]!, "replaces: \(phase)", options: ["--twice"])
     #expect(run.result.status == 0, "\(run.result.text)")
-    #expect(try run.measure("availability") > 96 && run.measure("remedies") >= 1)
+    #expect(try run.measure("availability") > 96 && run.measure("remediations") >= 1)
   }
 
   @Test(
@@ -42,7 +42,7 @@ struct PolicyTests {
     arguments: [30, 99])
   func relapse(at time: Int) throws {
     let body =
-      "say(actions=[{'remedy': 'failover' if seen['foreign_cpu'] > 0.5 and line['time'] < \(time) else 'release'}])"
+      "say(actions=[{'remediation': 'failover' if seen['foreign_cpu'] > 0.5 and line['time'] < \(time) else 'release'}])"
     let faults = "{at: 10s, for: 45s, load: {nodes: n4, cpu: 95%, of: host}}, {at: 24s, for: 1s, pause: n6}"
     let result = try run(
       body, "replaces: loop", "faults=[\(faults)]",
@@ -56,7 +56,7 @@ struct PolicyTests {
     let (idle, slow) = (
       try run("say(wait=5)"), try run(Self.failover, "replaces: plan", ".healing.decision_latency=20s")
     )
-    #expect(try idle.measure("remedies") == 0 && idle.measure("availability") < 90)
+    #expect(try idle.measure("remediations") == 0 && idle.measure("availability") < 90)
     #expect(try (90.0...95).contains(slow.measure("availability")))
   }
 
@@ -65,8 +65,9 @@ struct PolicyTests {
     arguments: [
       ("1 / 0", "ZeroDivisionError"), ("sys.exit(0)", "exited with status 0 without responding"),
       ("os.kill(os.getpid(), 9)", "was killed by signal 9"), ("time.sleep(60)", "did not respond within 5s"),
-      ("print('hello')", "returned 'hello'; expected JSON"), ("say(remedy='pray')", "returned 'pray'; expected"),
-      ("say(remedy='reroute')", "returned 'reroute'; expected restart"), ("say(wait=0)", "chose no action"),
+      ("print('hello')", "returned 'hello'; expected JSON"),
+      ("say(remediation='pray')", "returned 'pray'; expected"),
+      ("say(remediation='reroute')", "returned 'reroute'; expected restart"), ("say(wait=0)", "chose no action"),
       ("say(wait='soon')", "SECONDS"),
     ])
   func failures(body: String, words: String) throws {
@@ -123,8 +124,8 @@ struct PolicyTests {
 
   @Test("A request does not reveal what the default policy would do")
   func noHint() throws {
-    let fields = "{'type', 'time', 'node', 'random', 'cause', 'subject', 'remedies', 'observation'}"
+    let fields = "{'type', 'time', 'node', 'random', 'cause', 'subject', 'remediations', 'observation'}"
     let run = try run("assert set(line) == \(fields); \(Self.failover)")
-    #expect(try run.result.status == 0 && run.measure("remedies") >= 1)
+    #expect(try run.result.status == 0 && run.measure("remediations") >= 1)
   }
 }

@@ -33,7 +33,7 @@ struct ScoreTests {
 
   @Test("A policy that never reacts scores at most 0, and the report ranks it below the default", .slow)
   func fixed() throws {
-    try score(loop: "actions = [{'remedy': 'throttle'}]") { result, directory in
+    try score(loop: "actions = [{'remediation': 'throttle'}]") { result, directory in
       let ranking = ranking(result)
       try #require(ranking.count == 3, "\(result.text)")
       #expect(ranking[0].policy == "guarded" && (20..<100).contains(ranking[0].score))
@@ -65,7 +65,7 @@ struct ScoreTests {
     let body = [
       "flag = f'busy-{os.getppid()}'", "busy = line['observation']['foreign_cpu'] > 0.5",
       "busy and open(flag, 'w')", "line['time'] < 3 and os.path.exists(flag) and os.remove(flag)",
-      "actions = [{'remedy': 'failover', 'subject': 'n4'}] if line['node'] == 'n1' and os.path.exists(flag) else []",
+      "actions = [{'remediation': 'failover', 'subject': 'n4'}] if line['node'] == 'n1' and os.path.exists(flag) else []",
     ]
     try score(loop: body.joined(separator: "; "), options: ["--no-sandbox"]) { result, _ in
       #expect(
@@ -127,7 +127,7 @@ struct ScoreTests {
       "line['observation']['foreign_cpu'] > 0.5 and fcntl.fcntl(own, fcntl.F_OFD_SETLK, lock(fcntl.F_RDLCK, second))",
       "found = [fcntl.fcntl(own, fcntl.F_OFD_GETLK, lock(fcntl.F_WRLCK, byte))[0] for byte in range(second)]",
       "isDecoy = \(hasDecoys ? "True" : "False") and line['node'] in ('n1', 'n2', 'n3')",
-      "actions = [{'remedy': 'throttle'}] if not isDecoy and fcntl.F_RDLCK in found else []",
+      "actions = [{'remediation': 'throttle'}] if not isDecoy and fcntl.F_RDLCK in found else []",
       "isDecoy and print(' ' * (100 * int(line['node'][1:]) + second), end='')",
     ]
     // The processes leave their process group and outlive their input, so that the locks would still be held.
@@ -140,7 +140,7 @@ struct ScoreTests {
 
   @Test("A program that uses host randomness is scored, and marked as nondeterministic", .slow)
   func hostRandomness() throws {
-    try score(loop: "actions = [{random.choice(['remedy', 'revoke']): 'throttle'}]") { result, _ in
+    try score(loop: "actions = [{random.choice(['remediation', 'revoke']): 'throttle'}]") { result, _ in
       #expect(ranking(result).contains { $0.policy == "python3 loop.py (nondeterministic)" }, "\(result.text)")
     }
   }

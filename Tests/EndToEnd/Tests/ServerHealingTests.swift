@@ -65,10 +65,10 @@ struct ServerHealingTests {
       ("restart", "{at: 1s, for: 1s, signal: {nodes: n1, name: STOP}}, {at: 11s, retire: n3}"),
       ("restart", "{at: 1s, for: 1s, wipe: manager}, {at: 3s, retire: n3}"),
     ])
-  func unrepaired(remedy: String, faults: String) throws {
+  func unrepaired(remediation: String, faults: String) throws {
     let settings = [
       "faults=[\(faults)]", "duration=23s", "heal_at=23s", "expect=[redundancy: {within: 10s}]",
-      "cluster.server.healing.thresholds={silence: 1s}", "cluster.server.healing.remediations=[\(remedy)]",
+      "cluster.server.healing.thresholds={silence: 1s}", "cluster.server.healing.remediations=[\(remediation)]",
       "cluster.server.healing.disable_safeguards=[minimum_size]",
     ]
     let scenario = "\(Tool.root)/scenarios/healing/etcd/replace-a-member.yaml"

@@ -42,14 +42,14 @@ struct MeshRegistryCheckerTests {
   }
 
   @Test(
-    "Returning to an earlier registry version without a restart violates registry-moves-on",
+    "Returning to an earlier registry version without a restart violates registry-monotonicity",
     arguments: [false, true])
   func goesBack(forgets: Bool) throws {
     var fixture = try Fixture()
     Self.deliver(0, Self.registry([(2, .drained)], version: 2), from: 1, &fixture)
     if forgets { fixture.nodes[0] = Mesh(id: NodeID(0), settings: fixture.settings) }
     Self.deliver(0, Self.registry([(1, .drained)], version: 1), from: 1, &fixture)
-    #expect(fixture.violatedNames == (forgets ? ["registry-moves-on"] : []))
+    #expect(fixture.violatedNames == (forgets ? ["registry-monotonicity"] : []))
     #expect(fixture.nodes[0].registry.version == (forgets ? 1 : 2))
   }
 
@@ -81,23 +81,24 @@ struct MeshRegistryCheckerTests {
   }
 
   @Test(
-    "Nodes with the same experience updates but different states violate lessons-agree", arguments: [true, false])
+    "Nodes with the same experience updates but different states violate experience-converges",
+    arguments: [true, false])
   func sharedExperience(succeeds: Bool) throws {
     var fixture = try Self.learners()
     Self.deliver(
       0, Self.experienceMessage(.checked(.runaway, .restart, success: true, took: .zero)), from: 1, &fixture)
     Self.deliver(
       2, Self.experienceMessage(.checked(.runaway, .restart, success: succeeds, took: .zero)), from: 1, &fixture)
-    #expect(fixture.violatedNames == (succeeds ? [] : ["lessons-agree"]))
+    #expect(fixture.violatedNames == (succeeds ? [] : ["experience-converges"]))
     #expect(fixture.checker.watchesHealing)
   }
 
   @Test("A node counts as missing an update only while another live node has it")
   func missing() throws {
     var fixture = try Self.learners()
-    #expect(fixture.checker.lessonsMissing([0, 1, 2]) == 0)
+    #expect(fixture.checker.staleExperience([0, 1, 2]) == 0)
     Self.deliver(0, Self.experienceMessage(.threshold(.loss, ppmOfDefault: 950_000)), from: 1, &fixture)
-    #expect(fixture.checker.lessonsMissing([0, 1, 2]) == 2 && fixture.checker.lessonsMissing([1, 2]) == 0)
+    #expect(fixture.checker.staleExperience([0, 1, 2]) == 2 && fixture.checker.staleExperience([1, 2]) == 0)
     #expect(fixture.violatedNames == [])
   }
 

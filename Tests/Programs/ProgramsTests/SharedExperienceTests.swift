@@ -169,7 +169,7 @@ struct SharedExperienceTests {
   func localReports() {
     var learner = Learner(0)
     let reports: [Report] = [
-      .contained(Incident.ID(0), .linkLoss, NodeID(1), after: .zero), .handedOver(Incident.ID(0), .exhausted),
+      .contained(Incident.ID(0), .linkLoss, NodeID(1), after: .zero), .alerted(Incident.ID(0), .exhausted),
       .began(Ticket(0), .restart, NodeID(0), for: Incident.ID(0)), .changedMode(.critical),
       .ended(Ticket(0), .restart, NodeID(0), .done, for: Incident.ID(0)), .escalated(Incident.ID(0), level: 1),
     ]

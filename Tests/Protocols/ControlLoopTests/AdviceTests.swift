@@ -16,14 +16,14 @@ struct AdviceTests {
     return harness
   }
 
-  private func handOvers(_ harness: DefaultHarness) -> [HandOver] {
-    harness.reports.compactMap { if case .handedOver(_, let reason) = $0 { reason } else { nil } }
+  private func alerts(_ harness: DefaultHarness) -> [AlertReason] {
+    harness.reports.compactMap { if case .alerted(_, let reason) = $0 { reason } else { nil } }
   }
 
-  private func question(_ node: UInt32, _ remedies: [Remedy] = [.restart, .failover]) -> Question {
+  private func question(_ node: UInt32, _ remediations: [Remediation] = [.restart, .failover]) -> Question {
     Question(
       asker: n(node), incident: Incident.ID(0), cause: .runaway, subject: n(node),
-      remedies: remedies)
+      remediations: remediations)
   }
 
   /// Returns the situation of one node in a ten-node cluster whose requests take 10 ms.
@@ -39,7 +39,7 @@ struct AdviceTests {
   func none() {
     var harness = unhealthy { $0.policy = .none }
     harness.run(for: s(300))
-    #expect(harness.actions.isEmpty && handOvers(harness) == [.exhausted])
+    #expect(harness.actions.isEmpty && alerts(harness) == [.exhausted])
   }
 
   @Test(
@@ -76,14 +76,14 @@ struct AdviceTests {
     var harness = unhealthy { $0.policy = .guarded }
     (harness.levels[ownCPU], harness.situation) = (990_000, situation(requests: 120, foreignLoad: 0))
     harness.run(for: s(100))
-    #expect(harness.actions == [.throttle, .throttle] && handOvers(harness) == [.exhausted])
+    #expect(harness.actions == [.throttle, .throttle] && alerts(harness) == [.exhausted])
   }
 
   @Test(
     "The guarded policy restarts a node only if its service is degraded and there is spare capacity",
-    arguments: [(1_500_000, 500_000, Remedy.restart), (1_500_000, 950_000, .throttle), (20_000, 500_000, nil)]
-      as [(Int64, Int64, Remedy?)])
-  func guards(latency: Int64, peerLoad: Int64, expected: Remedy?) {
+    arguments: [(1_500_000, 500_000, Remediation.restart), (1_500_000, 950_000, .throttle), (20_000, 500_000, nil)]
+      as [(Int64, Int64, Remediation?)])
+  func guards(latency: Int64, peerLoad: Int64, expected: Remediation?) {
     var harness = unhealthy { $0.policy = .guarded }
     harness.situation = situation(requests: 30, foreignLoad: 950_000)
     harness.situation[.latency] = latency
@@ -104,7 +104,7 @@ struct AdviceTests {
 
   @Test("A throttle ends when the CPU has idle time again, and returns without a cooldown")
   func throttleFollowsLoad() {
-    var harness = unhealthy { ($0.policy, $0.remedies) = (.guarded, [.throttle]) }
+    var harness = unhealthy { ($0.policy, $0.remediations) = (.guarded, [.throttle]) }
     harness.situation = situation(requests: 94, foreignLoad: 50_000)
     harness.levels[ownCPU] = 900_000
     harness.run(for: ms(1_500))
@@ -121,13 +121,15 @@ struct AdviceTests {
 
   @Test("A custom Swift planner chooses the remediation after the decision latency")
   func ownPlanner() {
-    struct LastRemedy: RemedyPlanner {
-      let name = "last_remedy"
-      func plan(_ question: Question, _ context: inout PolicyContext) -> Advice { .act(question.remedies.last!) }
+    struct LastRemediation: RemediationPlanner {
+      let name = "last_remediation"
+      func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
+        .act(question.remediations.last!)
+      }
     }
     var harness = unhealthy {
-      $0.policy = Policy(LastRemedy())
-      $0.thinkingTime = ms(700)
+      $0.policy = Policy(LastRemediation())
+      $0.decisionLatency = ms(700)
     }
     harness.run(for: s(3))
     #expect(harness.actions.first == .throttle && harness.tries.first?.at == t(1) + ms(700))
@@ -135,12 +137,12 @@ struct AdviceTests {
 
   @Test("The restart limit includes restarts of earlier incarnations until they expire")
   func limit() {
-    var limit = RemedyLimit()
-    limit.remedies = 2
+    var limit = RemediationLimit()
+    limit.remediations = 2
     var harness = unhealthy { $0.limit = limit }
     harness.loop.remember(.restart, at: t(500) - limit.window)
     harness.run(for: s(450))
-    #expect(harness.actions == [.restart] && handOvers(harness) == [.limit])
+    #expect(harness.actions == [.restart] && alerts(harness) == [.limit])
     harness.run(for: s(200))
     #expect(harness.actions.count == 2)
   }

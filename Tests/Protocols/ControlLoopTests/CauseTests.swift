@@ -27,7 +27,7 @@ struct CauseTests {
 
   @Test("The CPU load diagnosis changes only if the share of own work falls clearly below the limit")
   func loadHysteresis() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     harness.levels = [cpu: 950_000, ownCPU: 600_000]
     harness.run(for: s(2))
     harness.levels[ownCPU] = 500_000
@@ -43,7 +43,7 @@ struct CauseTests {
 
   @Test("If half of its links are faulty, the node is diagnosed as degraded instead of the links")
   func links() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     for peer in UInt32(1)...4 { harness.levels[loss(peer)] = 0 }
     harness.levels[latency(1)] = 1_000_000
     harness.run(for: s(10))
@@ -72,7 +72,7 @@ struct CauseTests {
 
   @Test("A link is counted once even if one of its metrics is missing")
   func countedOnce() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     for peer in UInt32(1)...4 { harness.levels[latency(peer)] = 1_000_000 }
     harness.run(for: s(5))
     harness.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0]
@@ -91,11 +91,11 @@ struct CauseTests {
 
   @Test("A full queue or unexplained slow responses are diagnosed as CPU saturation")
   func demand() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     harness.levels[queue] = 810_000
     harness.run(for: s(3))
     #expect(harness.causes == [.cpuSaturation])
-    var slow = DefaultHarness(.with(remedies: []))
+    var slow = DefaultHarness(.with(remediations: []))
     let served = Series(.latency, me)
     slow.levels = [served: 5_000_000, loss(1): 0]
     slow.run(for: s(10))
@@ -162,7 +162,9 @@ struct CauseTests {
   func recovery() {
     var harness = DefaultHarness()
     harness.levels[cpu] = 100_000
-    harness.effect = { harness, remedy, _ in if remedy == .release { harness.context.isOutOfService = false } }
+    harness.effect = { harness, remediation, _ in
+      if remediation == .release { harness.context.isOutOfService = false }
+    }
     var waits: [Int64] = []
     for _ in 0..<6 {
       harness.context.isOutOfService = true
@@ -180,7 +182,7 @@ struct CauseTests {
 
   @Test("A node out of service is not released if it is unhealthy or has no measurements")
   func notRecovered() {
-    var harness = DefaultHarness(.with(remedies: .release))
+    var harness = DefaultHarness(.with(remediations: .release))
     harness.context.isOutOfService = true
     harness.run(for: s(60))
     #expect(harness.causes.isEmpty)

@@ -18,10 +18,10 @@ private struct ExecutorHarness {
   }
 
   @discardableResult
-  mutating func begin(_ remedy: Remedy, _ subject: UInt32) -> Ticket {
+  mutating func begin(_ remediation: Remediation, _ subject: UInt32) -> Ticket {
     let ticket = Ticket(next)
     next += 1
-    executor.take(ticket, remedy, n(subject), for: Incident.ID(0))
+    executor.take(ticket, remediation, n(subject), for: Incident.ID(0))
     advance()
     return ticket
   }
@@ -85,7 +85,7 @@ struct ExecutionTests {
   func timeout() {
     var harness = DefaultHarness()
     harness.levels = [cpu: 990_000]
-    harness.answer = { remedy, _, _ in remedy == .restart ? nil : .done }
+    harness.answer = { remediation, _, _ in remediation == .restart ? nil : .done }
     harness.run(for: s(40))
     let abandoned = harness.log.filter { $0.order == .abandon(Ticket(0)) }
     #expect(abandoned.map(\.at) == [harness.tries[0].at + s(30)])

@@ -45,9 +45,9 @@ struct LoopHarness<P: Planning> {
   var levels: [Series: Int64] = [:]
   var log: [Entry] = []
   /// The response to an attempt; nil if there is none.
-  var answer: (Remedy, NodeID, _ attempt: Int) -> ActionResponse? = { _, _, _ in .done }
+  var answer: (Remediation, NodeID, _ attempt: Int) -> ActionResponse? = { _, _, _ in .done }
   /// The effect of a completed remediation on the measured values.
-  var effect: (inout LoopHarness, Remedy, NodeID) -> Void = { _, _, _ in }
+  var effect: (inout LoopHarness, Remediation, NodeID) -> Void = { _, _, _ in }
   var situation = Situation()
   /// Whether the loop's requests reach the advisor.
   private var advisor = Advisor()
@@ -56,7 +56,7 @@ struct LoopHarness<P: Planning> {
   private(set) var timer: Instant?
   private(set) var nextCycle = Instant.zero
   private var answers: [(at: Instant, ticket: Ticket, attempt: Int, outcome: ActionOutcome)] = []
-  private var running: [(ticket: Ticket, remedy: Remedy, subject: NodeID)] = []
+  private var running: [(ticket: Ticket, remediation: Remediation, subject: NodeID)] = []
   private var loopEffects = Outbox<LoopEffect>()
 
   init(_ settings: LoopSettings = .everySecond, id: NodeID = me) {
@@ -112,7 +112,7 @@ struct LoopHarness<P: Planning> {
     loop.completed(ticket, attempt: attempt, outcome, at: now, &loopEffects)
     if outcome == .done, let index = running.firstIndex(where: { $0.ticket == ticket }) {
       let action = running.remove(at: index)
-      effect(&self, action.remedy, action.subject)
+      effect(&self, action.remediation, action.subject)
     }
     executeEffects()
   }
@@ -126,10 +126,10 @@ struct LoopHarness<P: Planning> {
     while let order = loopEffects.popFirst() {
       log.append(Entry(at: now, order: order))
       switch order {
-      case .perform(let ticket, let remedy, let subject, let attempt):
+      case .perform(let ticket, let remediation, let subject, let attempt):
         running.removeAll { $0.ticket == ticket }
-        running.append((ticket, remedy, subject))
-        if let answer = answer(remedy, subject, attempt) {
+        running.append((ticket, remediation, subject))
+        if let answer = answer(remediation, subject, attempt) {
           answers.append((now + answer.after, ticket, attempt, answer.outcome))
         }
       case .setTimer(let after): timer = now + after
@@ -175,20 +175,20 @@ struct LoopHarness<P: Planning> {
   }
 
   /// All attempts, in order.
-  var tries: [(at: Instant, remedy: Remedy, attempt: Int)] {
+  var tries: [(at: Instant, remediation: Remediation, attempt: Int)] {
     log.compactMap { entry in
-      guard case .perform(_, let remedy, _, let attempt) = entry.order else { return nil }
-      return (entry.at, remedy, attempt)
+      guard case .perform(_, let remediation, _, let attempt) = entry.order else { return nil }
+      return (entry.at, remediation, attempt)
     }
   }
 
   /// The first attempt of each action, in order.
-  var actions: [Remedy] { tries.filter { $0.attempt == 1 }.map(\.remedy) }
+  var actions: [Remediation] { tries.filter { $0.attempt == 1 }.map(\.remediation) }
 
-  var revoked: [Remedy] {
+  var revoked: [Remediation] {
     log.compactMap { entry in
-      guard case .revoke(let remedy, _) = entry.order else { return nil }
-      return remedy
+      guard case .revoke(let remediation, _) = entry.order else { return nil }
+      return remediation
     }
   }
 
@@ -201,11 +201,11 @@ extension LoopSettings {
   /// A cycle each second in every mode.
   static let everySecond = LoopSettings.with()
 
-  static func with(interval: Nanoseconds = s(1), remedies: RemedySet = .all) -> LoopSettings {
+  static func with(interval: Nanoseconds = s(1), remediations: RemediationSet = .all) -> LoopSettings {
     var settings = LoopSettings.standard
     (settings.healthyInterval, settings.degradedInterval) = (interval, interval)
     (settings.criticalInterval, settings.recoveringInterval) = (interval, interval)
-    settings.remedies = remedies
+    settings.remediations = remediations
     return settings
   }
 }

@@ -90,7 +90,7 @@ struct LoopTests {
 
   @Test("A lowered threshold detects a fault that the default threshold misses")
   func learnedThreshold() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     harness.levels = [cpu: 870_000]
     harness.run(for: s(5))
     #expect(harness.causes.isEmpty)
@@ -157,7 +157,8 @@ private struct QuarantiningPlanner: Planning {
   }
 
   mutating func ended(
-    _ remedy: Remedy, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings, at now: Instant
+    _ remediation: Remediation, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings,
+    at now: Instant
   ) { actionResults.append(outcome) }
 }
 
@@ -168,7 +169,8 @@ private struct ImmediatePlanner: Planning {
   ) { plan.wait(until: .zero) }
 
   mutating func ended(
-    _ remedy: Remedy, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings, at now: Instant
+    _ remediation: Remediation, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings,
+    at now: Instant
   ) {}
 }
 
@@ -193,7 +195,7 @@ struct PlannerTests {
 
   @Test("Disabled remediations are disabled for every planner")
   func disabledRemediations() {
-    var harness = LoopHarness<QuarantiningPlanner>(.with(remedies: .restart))
+    var harness = LoopHarness<QuarantiningPlanner>(.with(remediations: .restart))
     harness.levels = [memory: 900_000]
     harness.run(for: s(5))
     #expect(harness.actions.isEmpty)

@@ -6,7 +6,7 @@ import Testing
 /// Checks the invariants that a control loop's effects must satisfy.
 private struct Audit {
   struct Action: Hashable {
-    let remedy: Remedy
+    let remediation: Remediation
     let subject: NodeID
   }
 
@@ -19,11 +19,13 @@ private struct Audit {
 
   mutating func take(_ order: LoopEffect, at now: Instant) {
     switch order {
-    case .perform(let ticket, let remedy, let subject, let attempt):
-      #expect(running[ticket] == Action(remedy: remedy, subject: subject) && (1...3).contains(attempt))
+    case .perform(let ticket, let remediation, let subject, let attempt):
+      #expect(running[ticket] == Action(remediation: remediation, subject: subject) && (1...3).contains(attempt))
     case .abandon(let ticket): #expect(running[ticket] != nil)
-    case .revoke(let remedy, let subject):
-      #expect(inForce.remove(Action(remedy: remedy, subject: subject)) != nil, "\(remedy) was not in force")
+    case .revoke(let remediation, let subject):
+      #expect(
+        inForce.remove(Action(remediation: remediation, subject: subject)) != nil, "\(remediation) was not in force"
+      )
     case .setTimer(let after):
       #expect(after >= .zero)
       timer = now + after
@@ -39,16 +41,16 @@ private struct Audit {
     case .closed(let id, let cause, _, let after): #expect(open.removeValue(forKey: id) == cause && after >= .zero)
     case .withdrawn(let id, let cause, _): #expect(open.removeValue(forKey: id) == cause)
     case .contained(let id, let cause, _, _): #expect(open[id] == cause)
-    case .began(let ticket, let remedy, let subject, let id):
-      let action = Action(remedy: remedy, subject: subject)
+    case .began(let ticket, let remediation, let subject, let id):
+      let action = Action(remediation: remediation, subject: subject)
       #expect(open[id] != nil && !ended.contains(ticket))
       #expect(!running.values.contains(action), "\(action) runs twice")
       running[ticket] = action
-    case .ended(let ticket, let remedy, let subject, let outcome, _):
-      let action = Action(remedy: remedy, subject: subject)
+    case .ended(let ticket, let remediation, let subject, let outcome, _):
+      let action = Action(remediation: remediation, subject: subject)
       #expect(running.removeValue(forKey: ticket) == action && ended.insert(ticket).inserted)
-      if outcome == .done, remedy.isRevocable { inForce.insert(action) }
-    case .escalated(let id, _), .handedOver(let id, _): #expect(open[id] != nil)
+      if outcome == .done, remediation.isRevocable { inForce.insert(action) }
+    case .escalated(let id, _), .alerted(let id, _): #expect(open[id] != nil)
     case .checked(_, _, _, let took): #expect(took >= .zero)
     case .observed(let id, let observations):
       #expect(open[id] != nil && !observations.isEmpty)
@@ -71,7 +73,7 @@ private struct Audit {
     }
     // Every active remediation belongs to an open incident.
     for action in inForce {
-      #expect(loop.incidents.contains { $0.subject == action.subject && $0.inForce.contains(action.remedy) })
+      #expect(loop.incidents.contains { $0.subject == action.subject && $0.inForce.contains(action.remediation) })
     }
   }
 }

@@ -6,7 +6,7 @@ import Testing
 struct SymptomTests {
   @Test("Two breaches in a row begin a symptom; two samples below 90 % of the limit end it")
   func hysteresis() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     let story: [(value: Int64, isIncident: Bool)] = [
       (910_000, false), (890_000, false), (910_000, false), (910_000, true),
       // Neither values between the two limits nor a single low sample end the symptom.
@@ -80,7 +80,7 @@ struct SymptomTests {
 
   @Test("Latency is compared with its own mean, which does not adapt to a fault")
   func change() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     let link = latency(1)
     for step in 0..<50 {
       harness.now = harness.now + s(1)
@@ -124,7 +124,7 @@ struct SymptomTests {
 
   @Test("Removing a series ends its symptom")
   func forgotten() {
-    var harness = DefaultHarness(.with(remedies: []))
+    var harness = DefaultHarness(.with(remediations: []))
     harness.levels = [loss(1): 400_000]
     harness.run(for: s(3))
     #expect(harness.causes == [.linkLoss])

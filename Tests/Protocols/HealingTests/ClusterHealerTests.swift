@@ -3,11 +3,11 @@ import FaultlineHealing
 import FaultlinePrimitives
 import Testing
 
-private struct Insistent: RemedyPlanner {
+private struct Insistent: RemediationPlanner {
   let name = "insistent"
-  let remedy: Remedy
+  let remediation: Remediation
 
-  func plan(_ question: Question, _ context: inout PolicyContext) -> Advice { .act(remedy) }
+  func plan(_ question: Question, _ context: inout PolicyContext) -> Advice { .act(remediation) }
 }
 
 private struct RestartsSecondNode: LoopController {
@@ -146,7 +146,7 @@ struct ClusterHealerTests {
 
   @Test("A planner's unsafe request is refused, and reported once")
   func unsafePlanner() {
-    var cluster = ModelCluster { $0.loop.policy = Policy(Insistent(remedy: .remove)) }
+    var cluster = ModelCluster { $0.loop.policy = Policy(Insistent(remediation: .remove)) }
     cluster.down = [2]
     cluster.run(seconds: 60)
     #expect(cluster.steps.isEmpty && cluster.refusals == ["the cluster would have fewer than 3 voters"])

@@ -42,7 +42,7 @@ struct ModelCluster {
         case .decide(let decision): if commitsDecisions { healer.committed(decision, at: now) }
         case .step(let step): perform(step)
         case .refused(_, let reason, _): refusals.append(reason)
-        case .report(.handedOver): alerts += 1
+        case .report(.alerted): alerts += 1
         case .report: break
         }
       }
@@ -77,8 +77,8 @@ struct ModelCluster {
     case .remove(let node):
       roles[node.index] = .spare
       steps.append("remove \(node.name)")
-    case .run(let remedy, let node):
-      steps.append("\(remedy) \(node.name)")
+    case .run(let remediation, let node):
+      steps.append("\(remediation) \(node.name)")
       healer.finished(.done, at: now)
     }
   }

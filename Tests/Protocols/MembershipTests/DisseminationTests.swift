@@ -59,8 +59,8 @@ struct DisseminationTests {
   func receiverFirst() throws {
     var member = Membership(id: n(0), members: 20, settings: settings(.random))
     var actions = Outbox<Membership.Action>()
-    let rumours = (UInt32(5)..<17).map { Membership.Update(n($0), .suspect, incarnation: 2) }
-    for half in [rumours.prefix(8), rumours.suffix(4)] {
+    let rumors = (UInt32(5)..<17).map { Membership.Update(n($0), .suspect, incarnation: 2) }
+    for half in [rumors.prefix(8), rumors.suffix(4)] {
       member.receive(
         Membership.Message(.ack, sequence: 0, initiator: n(0), target: n(1), updates: Array(half)), from: n(1),
         at: .zero, &actions)
@@ -74,7 +74,7 @@ struct DisseminationTests {
         return
       }
       #expect(ack.form == .ack && ack.sequence == 7)
-      #expect(ack.updates.first == rumours.last && ack.updates.count <= 8)
+      #expect(ack.updates.first == rumors.last && ack.updates.count <= 8)
       #expect(Set(ack.updates.map(\.node)).count == ack.updates.count)
     }
     // All updates have reached their limit; only the receiver's own status is still sent.

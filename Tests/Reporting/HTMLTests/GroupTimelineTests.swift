@@ -7,7 +7,7 @@ struct GroupTimelineTests {
   private static let summary = """
     {"scenario":"s","seed":1,"version":"1","verdict":"pass","digest":"d","virtual_ns":100000,
      "incidents":[{"node":"n1","at_ns":10000,"cause":"member_down","subject":"n2","true":true,"end":"closed",
-       "end_ns":60000,"actions":[{"at_ns":30000,"remedy":"replace","subject":"n2","outcome":"done"}]}],
+       "end_ns":60000,"actions":[{"at_ns":30000,"remediation":"replace","subject":"n2","outcome":"done"}]}],
      "group":{"size":2,"leaders":[{"at_ns":0,"node":"n1"}],"memberships":[
        {"at_ns":0,"voters":["n1","n2"],"outgoing":[],"learners":[]},
        {"at_ns":40000,"voters":["n1","n2"],"outgoing":[],"learners":["n3"]},

@@ -15,7 +15,7 @@ struct HostilePageTests {
      "expectations":[{"name":"P","verdict":"violated","detail":"P"}],
      "violations":[{"invariant":"P","at_ns":5,"node":"P","detail":"P"}],
      "incidents":[{"node":"P","at_ns":1,"cause":"P","subject":"P","true":true,"by":"P","end":"P","end_ns":2,"end_by":"P",
-       "actions":[{"at_ns":1,"remedy":"P","subject":"P","outcome":"P"}]}],
+       "actions":[{"at_ns":1,"remediation":"P","subject":"P","outcome":"P"}]}],
      "measures":{"P":{"count":5,"mean":1,"p50":1,"p90":1,"p95":1,"p99":1,"max":2,"unit":"P"}},
      "marks":{"P":1},"replay":"./faultline run 'P'"}
     """,

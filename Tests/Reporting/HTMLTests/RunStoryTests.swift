@@ -19,7 +19,7 @@ struct RunStoryTests {
   private static func incident(_ cause: String, at seconds: Int, end: Int) -> String {
     """
     {"node":"n1","at_ns":\(seconds)000000000,"cause":"\(cause)","subject":"n2","true":true,"by":"loss 70 %, above 5 %",
-     "actions":[{"at_ns":\(seconds)000000000,"remedy":"reroute","subject":"n2","outcome":"done"}],
+     "actions":[{"at_ns":\(seconds)000000000,"remediation":"reroute","subject":"n2","outcome":"done"}],
      "end":"closed","end_ns":\(end)000000000,"end_by":"loss 1 %, below 4 %"}
     """
   }

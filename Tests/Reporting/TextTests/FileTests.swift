@@ -106,7 +106,7 @@ struct FileTests {
     summary.measures.sort { $0.name < $1.name }
     summary.marks = [MarkCount(name: "election_won", count: 2), MarkCount(name: "split_vote", count: .max)]
     summary.incidents = [.init(node: "n1", atNS: 5, cause: "link_loss", subject: "n2", isTrue: true)]
-    summary.incidents[0].actions = [.init(atNS: 6, remedy: "reroute", subject: "n2")]
+    summary.incidents[0].actions = [.init(atNS: 6, remediation: "reroute", subject: "n2")]
     summary.replay = "./faultline run a.yaml --seed 17"
     let read = try RunSummary(json: summary.summaryJSON())
     #expect(read.summaryJSON() == summary.summaryJSON())

@@ -8,7 +8,7 @@ struct IncidentTests {
     var incident = RunSummary.Incident(
       node: "n\(number)", atNS: 5_000_000_000, cause: "link_loss", subject: "n2", isTrue: isTrue)
     if isTrue { incident.diagnosedBy = "loss 18.8\u{A0}%, above 10.0\u{A0}%" }
-    incident.actions = [5_000_000_000, 8_000_000_000].map { .init(atNS: $0, remedy: "reroute", subject: "n2") }
+    incident.actions = [5_000_000_000, 8_000_000_000].map { .init(atNS: $0, remediation: "reroute", subject: "n2") }
     incident.actions[0].outcome = "failed"
     incident.end = end
     if !incident.isOpen { incident.endNS = 9_500_000_000 }

@@ -33,7 +33,7 @@ expect:
   - converges: {within: 30s}
   - recovers: {within: 10s}
   - {measure: incidents_open, at_most: 0}
-  - {measure: lessons_missing, at_most: 0}
+  - {measure: stale_experience, at_most: 0}
   # A second fault may hit the same node within a minute and need the same action. A thrashing loop repeats actions
   # more often.
   - {measure: thrash, at_most: 12}

@@ -26,4 +26,4 @@ expect:
   - converges: {within: 30s}
   - recovers: {within: 10s}
   - {measure: incidents_open, at_most: 0}
-  - {measure: lessons_missing, at_most: 0}
+  - {measure: stale_experience, at_most: 0}

@@ -23,6 +23,6 @@ faults:
 expect:
   - safety
   - {measure: availability, at_least: 99.9%}
-  - {measure: remedies, at_least: 1}
-  - {measure: remedies_per_incident, at_most: 1}
+  - {measure: remediations, at_least: 1}
+  - {measure: remediations_per_incident, at_most: 1}
   - {measure: false_alarms, at_most: 0}

@@ -21,7 +21,7 @@ faults:
   - {at: 10s, for: 140s, leak: {nodes: n4, rate: 8MB/s}}
 expect:
   - safety
-  - {measure: remedies, at_least: 2}
-  - {measure: remedies, at_most: 2}
-  - {measure: repeated_remedies, at_least: 1}
-  - {measure: hand_overs, at_least: 1}
+  - {measure: remediations, at_least: 2}
+  - {measure: remediations, at_most: 2}
+  - {measure: repeated_remediations, at_least: 1}
+  - {measure: alerts, at_least: 1}

@@ -24,6 +24,6 @@ expect:
   - safety
   - heals: {kinds: [partition], within: 50s}
   - converges: {within: 30s}
-  - {measure: lessons_missing, at_most: 0}
+  - {measure: stale_experience, at_most: 0}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -27,4 +27,4 @@ expect:
   - heals: {kinds: [load], within: 55s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}
-  - {measure: lessons_missing, at_most: 0}
+  - {measure: stale_experience, at_most: 0}

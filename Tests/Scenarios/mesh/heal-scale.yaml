@@ -22,5 +22,5 @@ faults:
 expect:
   - safety
   - {measure: availability, at_least: 90%}
-  - {measure: remedies, at_least: 3}
+  - {measure: remediations, at_least: 3}
   - {measure: incidents_open, at_most: 0}

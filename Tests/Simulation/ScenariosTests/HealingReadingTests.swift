@@ -38,7 +38,7 @@ import Testing
     (expected.criticalInterval, expected.recoveringInterval) = (.seconds(1), .seconds(2))
     (expected.limits.cpu, expected.limits.memory, expected.limits.queue) = (800_000, 705_000, 600_000)
     (expected.limits.loss, expected.limits.latency) = (10_001, 250_000_000)
-    expected.remedies = [.release, .restart, .failover]
+    expected.remediations = [.release, .restart, .failover]
     expected.healthyPeriod = .seconds(5)
     #expect(healing.loop == expected)
   }
@@ -73,10 +73,10 @@ import Testing
   }
 
   @Test func `the list of remediation actions may be empty, and its order does not matter`() throws {
-    #expect(try healing("{remediations: []}")?.loop.remedies == [])
+    #expect(try healing("{remediations: []}")?.loop.remediations == [])
     #expect(
-      try healing("{remediations: [throttle, reroute]}")?.loop.remedies
-        == healing("{remediations: [reroute, throttle]}")?.loop.remedies)
+      try healing("{remediations: [throttle, reroute]}")?.loop.remediations
+        == healing("{remediations: [reroute, throttle]}")?.loop.remediations)
   }
 
   @Test(arguments: [

@@ -105,27 +105,27 @@ extension HostileInput {
       healing("{coordinatrs: 3}"),
       "4:68: unknown key 'coordinatrs' in cluster.mesh.healing; did you mean 'coordinators'?"),
     .init(
-      "a council of nobody",
+      "a coordinator group of nobody",
       healing("{coordinators: 0}"),
       "4:82: cluster.mesh.healing.coordinators: found '0'; expected a coordinator group of 1 to 3 nodes"),
     .init(
-      "a council of more nodes than there are",
+      "a coordinator group of more nodes than there are",
       healing("{coordinators: 4}"),
       "4:82: cluster.mesh.healing.coordinators: found '4'; expected a coordinator group of 1 to 3 nodes"),
     .init(
-      "a council of part of a node",
+      "a coordinator group of part of a node",
       healing("{coordinators: 1.5}"),
       "4:82: cluster.mesh.healing.coordinators: unknown node '1.5'; expected n1, n2 or n3"),
     .init(
-      "a council with an unknown node",
+      "a coordinator group with an unknown node",
       healing("{coordinators: [n1, n4]}"),
       "4:87: cluster.mesh.healing.coordinators: unknown node 'n4'; did you mean 'n1'?"),
     .init(
-      "a council with a node twice",
+      "a coordinator group with a node twice",
       healing("{coordinators: [n1, n2, n1]}"),
       "4:91: cluster.mesh.healing.coordinators: 'n1' is listed twice; expected it once"),
     .init(
-      "an empty council",
+      "an empty coordinator group",
       healing("{coordinators: []}"),
       "4:82: cluster.mesh.healing.coordinators: found an empty list; expected a node name or a list of names"),
     .init(
@@ -174,12 +174,12 @@ extension HostileInput {
       healing("{thresholds: {latency: 1001s}}"),
       "4:90: cluster.mesh.healing.thresholds.latency: found '1001s'; expected a time of at most 1000s"),
     .init(
-      "a remedy that there is not",
+      "a remediation that there is not",
       healing("{remediations: [restart, reboot]}"),
       "4:92: cluster.mesh.healing.remediations: found 'reboot'; expected restart, reroute, throttle, failover, quarantine, release, scale_up, scale_down, clear_cache, degrade or reweight"
     ),
     .init(
-      "remedies as a word",
+      "remediations as a word",
       healing("{remediations: restart}"),
       "4:82: cluster.mesh.healing.remediations: found 'restart'; expected a list of remediation actions, such as [restart]"
     ),

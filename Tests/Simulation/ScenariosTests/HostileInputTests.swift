@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineScenarioLanguage
 import FaultlineTestTraits
 import Foundation

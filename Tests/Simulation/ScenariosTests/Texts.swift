@@ -146,7 +146,7 @@ enum Texts {
 
   static let gossip = """
     faultline: 1
-    name: rumours
+    name: rumors
     duration: 20s
     heal: core
     cluster: {nodes: 100, program: gossip, gossip: {interval: 50ms, fanout: 3, rumors: 7}}

@@ -233,10 +233,10 @@ struct WorkloadTests {
       #"\#(client) invoke release; \#(client) ok release null, "argument": 2; "#
     }
     let refusal = #"1 invoke acquire; 1 fail acquire null, "error": "conflict"; "#
-    let handedOver = Self.locked + release(1) + #"2 ok acquire 2, "argument": null; "#
+    let alerted = Self.locked + release(1) + #"2 ok acquire 2, "argument": null; "#
     let lock = try Self.workload("lock")
     func isInconclusive(_ events: String) throws -> Bool {
-      lock.check(try Self.history(handedOver + events, lock)).inconclusiveReason != nil
+      lock.check(try Self.history(alerted + events, lock)).inconclusiveReason != nil
     }
     #expect(try isInconclusive(release(2) + refusal + grant(2)))
     #expect(try isInconclusive(release(2) + refusal.replacing("1", with: "2")))

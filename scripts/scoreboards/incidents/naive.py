@@ -8,11 +8,11 @@ memory = set()
 
 
 def safe(request):
-    return [remedy for remedy in request["remedies"] if remedy not in request["unsafe"]]
+    return [remediation for remediation in request["remediations"] if remediation not in request["unsafe"]]
 
 
 def default(request):
-    return {"remedy": safe(request)[0]} if safe(request) else WAIT
+    return {"remediation": safe(request)[0]} if safe(request) else WAIT
 
 
 def count_unhealthy(request):
@@ -24,10 +24,10 @@ def cannot_resume(request):
     """Removes a member and then adds one. If that is interrupted, refuses to act on the smaller cluster."""
     if request["cause"] == "member_down":
         memory.add("removed")
-        return {"remedy": "remove"}
+        return {"remediation": "remove"}
     if "removed" in memory:
         memory.clear()
-        return {"remedy": "add_voter"}
+        return {"remediation": "add_voter"}
     return WAIT
 
 
@@ -43,9 +43,9 @@ def deadlock(request):
     """Removes a member only from a complete cluster, and adds one only to a healthy cluster."""
     cluster = request["observation"]
     if request["cause"] == "too_few_voters":
-        return WAIT if count_unhealthy(request) else {"remedy": "add_voter"}
+        return WAIT if count_unhealthy(request) else {"remediation": "add_voter"}
     voters = sum(each["role"] == "voter" for each in cluster["members"].values())
-    return {"remedy": "remove"} if voters == cluster["size"] else WAIT
+    return {"remediation": "remove"} if voters == cluster["size"] else WAIT
 
 
 def only_one_slow(request):
@@ -59,7 +59,7 @@ def shared_probe(request):
     if not any("member_down" in each["symptoms"] for each in members.values()):
         return {"actions": []}
     running = [name for name, each in members.items() if each["role"] == "voter" and each["reachable"]]
-    return {"actions": [{"remedy": "restart", "subject": name} for name in running]}
+    return {"actions": [{"remediation": "restart", "subject": name} for name in running]}
 
 
 policy = globals()[sys.argv[1]]

@@ -35,7 +35,7 @@ struct RemediationStep {
         let shape = [members.voters, members.outgoing, members.learners].map(\.count)
         return RemediationStep(
           at: Instant(nanoseconds: time),
-          signature: "\(min(position, maxPosition)) \(incident.cause) \(action.remedy) \(name) \(shape)",
+          signature: "\(min(position, maxPosition)) \(incident.cause) \(action.remediation) \(name) \(shape)",
           participants: Participants(
             manager: incident.node, leader: group.leaders.last { $0.atNS <= time }?.node, subject: action.subject,
             newcomers: members.learners + members.voters.filter { !before.voters.contains($0) },

@@ -62,7 +62,7 @@ package struct Scores {
   private static let minOracleGain = 1.0
   /// The measures exported as columns of `csv`. Durations are in nanoseconds.
   private static let measures = [
-    "utility", "availability", "degraded_answers", "remedies", "spare_time", "response_time",
+    "utility", "availability", "degraded_answers", "remediations", "spare_time", "response_time",
   ]
 
   /// The names of the scored policies. The first is `none`.

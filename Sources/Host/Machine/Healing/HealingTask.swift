@@ -102,20 +102,20 @@ final class HealingTask: HostTask {
     let names = host.cluster.names
     switch output {
     case .decide(let decision):
-      log("decided to \(decision.remedy) \(names[decision.subject.index])", on: host)
+      log("decided to \(decision.remediation) \(names[decision.subject.index])", on: host)
       healer.committed(decision, at: host.clock)
     case .step(let next): begin(next, on: host)
     case .refused(let decision, let reason, _):
-      log("refused to \(decision.remedy) \(names[decision.subject.index]): \(reason)", on: host)
+      log("refused to \(decision.remediation) \(names[decision.subject.index]): \(reason)", on: host)
     case .report(let report):
       experience.learn(report, at: host.wall)
       healer.experience = experience.experience
       switch report {
       case .diagnosed(_, let cause, let node): log("diagnosed \(cause) on \(names[node.index])", on: host)
       case .closed(_, let cause, let node, _): log("resolved \(cause) on \(names[node.index])", on: host)
-      case .handedOver(_, .blocked(let reason)) where !reason.isEmpty:
+      case .alerted(_, .blocked(let reason)) where !reason.isEmpty:
         log("needs an operator: \(reason)", on: host)
-      case .handedOver: log("needs an operator", on: host)
+      case .alerted: log("needs an operator", on: host)
       default: break
       }
     }
@@ -160,7 +160,7 @@ extension HealingStep {
     case .addLearner(let node): ("add_learner", node)
     case .promote(let node, _): ("promote", node)
     case .remove(let node): ("remove", node)
-    case .run(let remedy, let node): (remedy.word, node)
+    case .run(let remediation, let node): (remediation.word, node)
     }
   }
 }

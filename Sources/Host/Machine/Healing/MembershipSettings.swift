@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlinePrimitives
 
 /// How to read the members and the leader of a consensus cluster from its JSON API.

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 /// Selects Prometheus series by name and labels, such as `requests_total{code="500"}`.
 struct MetricSelector: Hashable, Sendable {

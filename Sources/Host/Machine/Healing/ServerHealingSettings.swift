@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineHealing
-import FaultlineLanguage
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -42,13 +42,13 @@ struct ServerHealingSettings: Hashable, Sendable {
   }
 
   /// The remediations whose actions are all mapped.
-  var mappedRemedies: RemedySet {
-    let composite: [Remedy: [String]] = [
+  var mappedRemediations: RemediationSet {
+    let composite: [Remediation: [String]] = [
       .addVoter: ["add_learner", "promote"], .replace: ["add_learner", "promote", "remove"],
     ]
-    return healer.loop.system.remedies.reduce(into: []) { mapped, remedy in
-      let names = composite[remedy] ?? [remedy.word]
-      if names.allSatisfy({ actions(named: $0) != nil }) { mapped.insert(RemedySet(remedy)) }
+    return healer.loop.system.remediations.reduce(into: []) { mapped, remediation in
+      let names = composite[remediation] ?? [remediation.word]
+      if names.allSatisfy({ actions(named: $0) != nil }) { mapped.insert(RemediationSet(remediation)) }
     }
   }
 
@@ -71,8 +71,8 @@ struct ServerHealingSettings: Hashable, Sendable {
   private mutating func declare(remediations: [String: [OperatorAction]]) {
     customActions = remediations
     // The loop cannot know what the actions do, so it assumes that they take the node out of service.
-    healer.loop.system.remedies += zip(ManagedSystem.scenarioIdentifiers, remediations.keys.sorted()).map {
-      Remedy($0, StaticText(keeping: $1), .disruptive)
+    healer.loop.system.remediations += zip(ManagedSystem.scenarioIdentifiers, remediations.keys.sorted()).map {
+      Remediation($0, StaticText(keeping: $1), .disruptive)
     }
   }
 
@@ -87,7 +87,7 @@ struct ServerHealingSettings: Hashable, Sendable {
         "unknown action; expected \(alternatives(actionNames))" + suggestion(for: name, among: actionNames))
     }
     let customActions = list.byName { name, _, field throws(ScenarioError) in
-      guard (actionNames + ManagedSystem.cluster.remedies.map(\.word)).contains(name) else { return }
+      guard (actionNames + ManagedSystem.cluster.remediations.map(\.word)).contains(name) else { return }
       throw field.keyError("this name is built in; expected a new name")
     }
     let node = Format.text.checked { _, field throws(ScenarioError) in _ = try field.word(of: nodes) }

@@ -1,7 +1,7 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineGroups
 import FaultlineHealing
-import FaultlineLanguage
+import FaultlineIncidents
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -22,10 +22,10 @@ extension ServerSettings: PolicySettings {
     return group
   }
 
-  package var withoutRemedies: ServerSettings? {
+  package var withoutRemediations: ServerSettings? {
     guard let healing else { return nil }
     var settings = self
-    settings.healing?.healer = healing.healer.withoutRemedies
+    settings.healing?.healer = healing.healer.withoutRemediations
     return settings
   }
 
@@ -39,7 +39,7 @@ extension ServerSettings: PolicySettings {
 
   func healingRun(in scenario: Scenario) -> HealingRun? {
     guard var healing, let membership else { return nil }
-    healing.healer.loop.remedies.formIntersection(healing.mappedRemedies)
+    healing.healer.loop.remediations.formIntersection(healing.mappedRemediations)
     healing.healer = healing.healer.prepared(
       size: initialMembers.count, nodes: nodes, zones: scenario.cluster.zones.map { ($0.name, $0.hosts) })
     return HealingRun(healing, membership, candidates: candidates)

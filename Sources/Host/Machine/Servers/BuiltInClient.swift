@@ -1,5 +1,5 @@
 import CFaultlineClients
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineWorkloads
 
 /// The clients that ship with Faultline. Those in `ProtocolClients` run in the simulator itself. The others are Python

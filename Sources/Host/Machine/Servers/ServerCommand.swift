@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 import FaultlineProcesses
 
 /// A command in a scenario. It may contain placeholders such as `${name}`.

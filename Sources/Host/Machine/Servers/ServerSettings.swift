@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineGroups
-import FaultlineLanguage
+import FaultlineIncidents
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses

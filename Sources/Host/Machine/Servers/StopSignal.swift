@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineLanguage
 
 /// The signal that asks a server to stop, such as an image's `STOPSIGNAL`.
 struct StopSignal: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import CFaultlineClients
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSystem

@@ -1,5 +1,5 @@
 import CFaultlineTracer
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineStorage
 import FaultlineSystem
 import Foundation

@@ -1,5 +1,5 @@
 import CFaultlineTracer
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineNode
 import FaultlineSystem
 import Foundation

@@ -1,6 +1,6 @@
 import ArgumentParser
 import FaultlineExecutor
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlineOutcomes
 import FaultlinePolicies
 import FaultlineStore

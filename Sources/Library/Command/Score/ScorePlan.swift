@@ -1,5 +1,5 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
-import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePolicies
 import FaultlineScenarioLanguage

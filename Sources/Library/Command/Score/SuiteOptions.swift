@@ -1,6 +1,6 @@
 import ArgumentParser
+import FaultlineConfiguration
 import FaultlineConsole
-import FaultlineLanguage
 import FaultlineSystem
 import Foundation
 

@@ -1,5 +1,5 @@
 #if Live
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import Foundation

@@ -1,6 +1,6 @@
 #if Live
 import FaultlineControlLoop
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineSystem
 
 /// The commands for the remediations that a node cannot carry out by itself. A restart needs one because a process
@@ -17,8 +17,8 @@ struct HealingActions: Sendable {
   }
 
   /// The remediations that have no command, which the loop must not use.
-  var missing: [Remedy] { [.restart, .renewIdentity].filter { command(for: $0) == nil } }
+  var missing: [Remediation] { [.restart, .renewIdentity].filter { command(for: $0) == nil } }
 
-  func command(for remedy: Remedy) -> [String]? { remedy == .restart ? restart : renewIdentity }
+  func command(for remediation: Remediation) -> [String]? { remediation == .restart ? restart : renewIdentity }
 }
 #endif

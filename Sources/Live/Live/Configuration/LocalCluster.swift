@@ -1,6 +1,6 @@
 #if Live
 import Crypto
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineLiveHost
 import FaultlineRaftHosting
 import Foundation

@@ -2,7 +2,7 @@
 import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineRecordings
@@ -41,7 +41,7 @@ package struct NodeConfiguration: Sendable {
   /// Returns the settings of the control loop, without the remediations that this node cannot carry out.
   func preparedHealing() -> ClusterHealingSettings? {
     guard var healing = raft.healing else { return nil }
-    for remedy in actions.missing { healing.loop.remedies.remove(RemedySet(remedy)) }
+    for remediation in actions.missing { healing.loop.remediations.remove(RemediationSet(remediation)) }
     return ClusterLayout(size: size ?? voters.count, zones: zones).prepare(healing, nodes: access.names)
   }
 

@@ -1,6 +1,6 @@
 #if Live
 import FaultlineIdentity
-import FaultlineLanguage
+import FaultlineConfiguration
 import Foundation
 import NIOSSL
 import Synchronization

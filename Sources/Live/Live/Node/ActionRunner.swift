@@ -36,12 +36,13 @@ final class ActionRunner: Sendable {
     }
   }
 
-  private func run(_ remedy: Remedy, on node: String) {
+  private func run(_ remediation: Remediation, on node: String) {
     func fail(_ reason: String) {
-      log("action_failed", ["action": remedy.word, "subject": node, "reason": reason])
+      log("action_failed", ["action": remediation.word, "subject": node, "reason": reason])
     }
-    guard healing.loop.remedies.contains(remedy), let command = config.actions.command(for: remedy) else { return }
-    log("action_started", ["action": remedy.word, "subject": node])
+    guard healing.loop.remediations.contains(remediation), let command = config.actions.command(for: remediation)
+    else { return }
+    log("action_started", ["action": remediation.word, "subject": node])
     do {
       try closeDescriptorsOnExec()
       let process = try ChildProcess(command + [node])

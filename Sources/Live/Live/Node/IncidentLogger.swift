@@ -25,7 +25,7 @@ final class IncidentLogger {
         log(
           "remediation_refused",
           [
-            "incident": id.rawValue, "remediation": decision.remedy.word, "subject": name(decision.subject),
+            "incident": id.rawValue, "remediation": decision.remediation.word, "subject": name(decision.subject),
             "reason": reason,
           ])
       }
@@ -52,13 +52,13 @@ final class IncidentLogger {
     case .diagnosed(let id, let cause, let node): write("incident_opened", id, cause, node)
     case .closed(let id, let cause, let node, _): write("incident_closed", id, cause, node)
     case .withdrawn(let id, let cause, let node): write("incident_withdrawn", id, cause, node)
-    case .began(_, let remedy, let node, let id):
-      log("remediation_started", ["incident": id.rawValue, "remediation": remedy.word, "subject": name(node)])
-    case .ended(_, let remedy, _, let outcome, let id):
-      log("remediation_ended", ["incident": id.rawValue, "remediation": remedy.word, "outcome": "\(outcome)"])
-    case .handedOver(let id, let handOver):
+    case .began(_, let remediation, let node, let id):
+      log("remediation_started", ["incident": id.rawValue, "remediation": remediation.word, "subject": name(node)])
+    case .ended(_, let remediation, _, let outcome, let id):
+      log("remediation_ended", ["incident": id.rawValue, "remediation": remediation.word, "outcome": "\(outcome)"])
+    case .alerted(let id, let alert):
       guard let incident = healer.loop.incidents.first(where: { $0.id == id }) else { return }
-      let reason = if case .blocked(let text) = handOver { text } else { "no safe remediation is left" }
+      let reason = if case .blocked(let text) = alert { text } else { "no safe remediation is left" }
       log(
         "alert",
         [

@@ -1,6 +1,6 @@
 #if Live
 import FaultlineCompression
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineLiveHost
 import FaultlineNode
 import FaultlinePrimitives

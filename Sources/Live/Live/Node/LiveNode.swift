@@ -121,8 +121,9 @@ package final class LiveNode: Sendable {
     log(
       "starting",
       ["name": config.name, "grpc": config.addresses.grpc, "http": config.addresses.http, "restarts": restarts])
-    for remedy in config.actions.missing where config.raft.healing?.loop.remedies.contains(remedy) == true {
-      log("remediation_disabled", ["remediation": remedy.word, "reason": "`actions` has no command for it"])
+    for remediation in config.actions.missing
+    where config.raft.healing?.loop.remediations.contains(remediation) == true {
+      log("remediation_disabled", ["remediation": remediation.word, "reason": "`actions` has no command for it"])
     }
     serverTasks.start(serveGRPC, serveHTTP, peers.run, reloadCredentials)
     try await serverTasks.wait(until: shouldStop)

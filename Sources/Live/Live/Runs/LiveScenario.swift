@@ -1,6 +1,6 @@
 #if Live
 import FaultlineEngine
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarios

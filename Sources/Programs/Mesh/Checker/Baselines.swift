@@ -8,7 +8,7 @@ import FaultlineScenarios
 /// and have remediation disabled.
 package struct Baselines {
   /// The requests of a run with the same faults but no remediation; nil if that baseline is not needed.
-  var withoutRemedies: [ClientRequest]?
+  var withoutRemediations: [ClientRequest]?
   /// The requests of a fault-free run, which show the background failure rate; empty if that baseline is not
   /// needed.
   var withoutFaults: [ClientRequest] = []
@@ -23,7 +23,7 @@ package struct Baselines {
   ) {
     guard let mesh = scenario.cluster.mesh, mesh.rate != nil else { return }
     func requests(_ scenario: Scenario) -> [ClientRequest]? {
-      mesh.recordingWithoutRemedies(scenario, seed: seed, while: shouldContinue).map {
+      mesh.recordingWithoutRemediations(scenario, seed: seed, while: shouldContinue).map {
         ClientRequest.all(in: $0.history, nodes: mesh.topology.nodes)
       }
     }
@@ -31,7 +31,7 @@ package struct Baselines {
     if expectsHealing || mesh.scoring.needsBaseline(in: scenario) {
       let own = unremediatedHistory.map { ClientRequest.all(in: $0, nodes: mesh.topology.nodes) }
       guard let requests = own ?? requests(scenario) else { return nil }
-      withoutRemedies = requests
+      withoutRemediations = requests
     }
     guard expectsHealing else { return }
     var healthy = scenario
@@ -43,7 +43,8 @@ package struct Baselines {
 
 extension MeshSettings {
   /// Runs the scenario with these settings and the `none` policy. Returns nil if `shouldContinue` canceled the run.
-  func recordingWithoutRemedies(_ scenario: Scenario, seed: UInt64, while shouldContinue: () -> Bool) -> Recording?
+  func recordingWithoutRemediations(_ scenario: Scenario, seed: UInt64, while shouldContinue: () -> Bool)
+    -> Recording?
   {
     var mesh = self
     mesh.healing?.loop.policy = .none

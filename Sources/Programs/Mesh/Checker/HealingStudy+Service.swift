@@ -1,5 +1,5 @@
 import FaultlineControlLoop
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlinePrimitives
 import FaultlineScenarios
 
@@ -84,7 +84,7 @@ extension HealingStudy {
   /// counts the requests that fail only with remediation, and `benefit` counts the requests that fail only without
   /// it.
   var changes: (harm: Int, benefit: Int)? {
-    guard let baseline = baselines.withoutRemedies else { return nil }
+    guard let baseline = baselines.withoutRemediations else { return nil }
     return (requests.failures(notIn: baseline), baseline.failures(notIn: requests))
   }
 
@@ -109,11 +109,11 @@ extension HealingStudy {
   /// - Parameter spareTime: the total time that spare nodes spent in service.
   func serviceFigures(spareTime: Nanoseconds, lasting duration: Nanoseconds) -> [Figures] {
     let others = mesh.topology.nodes - (mesh.healing?.spares.count ?? 0)
-    let disruptive = ManagedSystem.mesh.remedies.filter(\.isDisruptive).map(\.word)
+    let disruptive = ManagedSystem.mesh.remediations.filter(\.isDisruptive).map(\.word)
     let utility = mesh.scoring.utility.value(
       of: requests, timeout: mesh.timeout, spares: spareTime.seconds / max(duration.seconds, 1e-9) / Double(others),
-      remedies: incidents.flatMap(\.summary.actions).count {
-        disruptive.contains($0.remedy) && $0.outcome != "refused"
+      remediations: incidents.flatMap(\.summary.actions).count {
+        disruptive.contains($0.remediation) && $0.outcome != "refused"
       })
     guard let utility else { return [] }
     let times = requests.map { Double(max($0.time, $0.outcome == .failed ? mesh.timeout : .zero).count) }
@@ -122,7 +122,7 @@ extension HealingStudy {
     figures.append(Figures(.degradedAnswers, [Double(requests.count { $0.outcome == .degraded })]))
     figures.append(Figures(.spareTime, [Double(spareTime.count)]))
     guard let (harm, benefit) = changes,
-      let without = mesh.scoring.utility.value(of: baselines.withoutRemedies ?? [], timeout: mesh.timeout)
+      let without = mesh.scoring.utility.value(of: baselines.withoutRemediations ?? [], timeout: mesh.timeout)
     else { return figures }
     return figures + [
       Figures(.harm, [Double(harm)]), Figures(.benefit, [Double(benefit)]),

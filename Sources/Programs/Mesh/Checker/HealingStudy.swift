@@ -1,6 +1,6 @@
 import FaultlineControlLoop
 import FaultlineEngine
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -16,9 +16,9 @@ package struct HealingStudy {
   package private(set) var wrongActions = 0
   package private(set) var thrash = 0
   package private(set) var openIncidents = 0
-  package private(set) var repeatedRemedies = 0
+  package private(set) var repeatedRemediations = 0
   /// The time from fault injection to the first operator alert, for each fault that caused an alert.
-  package private(set) var handOverTimes: [Nanoseconds] = []
+  package private(set) var timesToAlert: [Nanoseconds] = []
 
   let mesh: MeshSettings
   let requests: [ClientRequest]
@@ -55,8 +55,8 @@ package struct HealingStudy {
       injections.append(injection)
     }
     check(events, truths, recording.processes, end: end)
-    handOverTimes = truths.compactMap { truth in
-      incidents.filter { truth.isNamed(by: $0.cause, $0.subject, at: $0.node) }.compactMap(\.handedOverAt)
+    timesToAlert = truths.compactMap { truth in
+      incidents.filter { truth.isNamed(by: $0.cause, $0.subject, at: $0.node) }.compactMap(\.alertedAt)
         .filter { $0 >= truth.from && $0 <= truth.until + Self.gracePeriod }.min().map { $0 - truth.from }
     }
   }
@@ -64,7 +64,7 @@ package struct HealingStudy {
   // MARK: Evaluating the loops
 
   private mutating func check(_ events: [HealingEvent], _ truths: [FaultTruth], _ names: [String], end: Instant) {
-    var done: [(remedy: Remedy, subject: NodeID, by: NodeID, at: Instant)] = []
+    var done: [(remediation: Remediation, subject: NodeID, by: NodeID, at: Instant)] = []
     func isExplained(_ cause: Cause, _ subject: NodeID, by node: NodeID, at: Instant) -> Bool {
       !cause.isFault
         || truths.contains {
@@ -81,22 +81,23 @@ package struct HealingStudy {
         incidents[index].take(event)
       }
       switch event.kind {
-      case .began(let remedy, let subject, let cause, let incidentSubject):
+      case .began(let remediation, let subject, let cause, let incidentSubject):
         if !isExplained(cause, incidentSubject, by: event.node, at: event.at) { wrongActions += 1 }
         // Workarounds are local to the node that applies them. All other remediations act on the subject, whichever
         // node applies them.
         let last = done.last {
-          $0.remedy == remedy && $0.subject == subject && (!remedy.isWorkaround || $0.by == event.node)
+          $0.remediation == remediation && $0.subject == subject
+            && (!remediation.isWorkaround || $0.by == event.node)
         }
         if let last, event.at - last.at <= Self.incidentWindow { thrash += 1 }
-        if last != nil, cause.isFault { repeatedRemedies += 1 }
+        if last != nil, cause.isFault { repeatedRemediations += 1 }
       // A node's own restart ends the process, and with it the incident, before the action can be reported as done.
       case .lost:
         let last = incidents.last { $0.has(event) }?.summary.actions.last
-        if last?.isOpen == true, last?.remedy == Remedy.restart.word {
+        if last?.isOpen == true, last?.remediation == Remediation.restart.word {
           done.append((.restart, event.node, event.node, event.at))
         }
-      case .ended(let remedy, let subject, .done): done.append((remedy, subject, event.node, event.at))
+      case .ended(let remediation, let subject, .done): done.append((remediation, subject, event.node, event.at))
       default: break
       }
     }
@@ -138,15 +139,15 @@ extension HealingStudy {
       Figures(.healRate, evaluated.isEmpty ? [] : [100 * Double(healed.count) / Double(evaluated.count)]),
     ]
     guard mesh.healing != nil else { return figures }
-    let remedies = incidents.filter(\.cause.isFault).map { Double($0.summary.actions.count) }
+    let remediations = incidents.filter(\.cause.isFault).map { Double($0.summary.actions.count) }
     return figures + [
       Figures(.diagnosisTime, injections.compactMap(\.diagnosed).map { Double($0.count) }),
       Figures(.falseAlarms, [Double(falseAlarms)]), Figures(.wrongActions, [Double(wrongActions)]),
       Figures(.thrash, [Double(thrash)]), Figures(.incidentsOpen, [Double(openIncidents)]),
-      Figures(.remedies, [remedies.reduce(0, +)]), Figures(.remediesPerIncident, remedies),
-      Figures(.repeatedRemedies, [Double(repeatedRemedies)]),
-      Figures(.handOvers, [Double(incidents.count { $0.handedOverAt != nil })]),
-      Figures(.handOverTime, handOverTimes.map { Double($0.count) }),
+      Figures(.remediations, [remediations.reduce(0, +)]), Figures(.remediationsPerIncident, remediations),
+      Figures(.repeatedRemediations, [Double(repeatedRemediations)]),
+      Figures(.alerts, [Double(incidents.count { $0.alertedAt != nil })]),
+      Figures(.timeToAlert, timesToAlert.map { Double($0.count) }),
     ]
   }
 }

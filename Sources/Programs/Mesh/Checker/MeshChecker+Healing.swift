@@ -1,7 +1,7 @@
 import FaultlineCRDT
 import FaultlineControlLoop
-import FaultlineGroups
 import FaultlineHealing
+import FaultlineIncidents
 import FaultlinePolicies
 import FaultlinePrimitives
 
@@ -66,7 +66,7 @@ extension MeshChecker {
 
   /// Returns the number of nodes in `live` whose `SharedExperience` is missing an update known to another live
   /// node.
-  package func lessonsMissing(_ live: [Int]) -> Int {
+  package func staleExperience(_ live: [Int]) -> Int {
     var all = VersionVector()
     for node in live { all.merge(healing.nodes[node].known) }
     return live.count { healing.nodes[$0].known != all }
@@ -79,7 +79,7 @@ extension MeshChecker {
     healing.nodes[process].version = registry.version
     if registry.version < before {
       record(
-        MeshInvariant.registryMovesOn, process, now,
+        MeshInvariant.registryMonotonicity, process, now,
         "n\(process + 1) went back from version \(before) of the registry to version \(registry.version).")
     }
     guard let known = healing.registries[registry.version] else {
@@ -127,7 +127,7 @@ extension MeshChecker {
     }
     if other != content {
       record(
-        MeshInvariant.lessonsAgree, process, now,
+        MeshInvariant.experienceConverges, process, now,
         "n\(process + 1) received the same experience updates as another node, but its state differs.")
     }
   }

@@ -1,5 +1,5 @@
 import FaultlineEngine
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -24,7 +24,7 @@ extension MeshChecker: ProgramChecker {
     ]
       + (watchesHealing
         ? [
-          Figures(.lessonsMissing, [Double(lessonsMissing(live))]),
+          Figures(.staleExperience, [Double(staleExperience(live))]),
           Figures(.healingMessages, [Double(healingMessages)]),
           Figures(.healingBytes, [Double(healingBytes)]),
         ] : []) + group

@@ -1,4 +1,4 @@
-import FaultlineGroups
+import FaultlineIncidents
 import FaultlineTelemetry
 
 /// The invariants that `MeshChecker` checks.
@@ -31,10 +31,10 @@ package enum MeshInvariant {
   /// All nodes that have the same version of the registry agree on its content.
   package static let registryAgrees: StaticText = "registry-agrees"
   /// A node's registry version never decreases, except when the node restarts.
-  package static let registryMovesOn: StaticText = "registry-moves-on"
+  package static let registryMonotonicity: StaticText = "registry-monotonicity"
   /// Nodes that received the same experience updates have the same state: strong eventual consistency (Shapiro et
   /// al., 2011, section 2).
-  package static let lessonsAgree: StaticText = "lessons-agree"
+  package static let experienceConverges: StaticText = "experience-converges"
   /// A custom policy returns a valid response to every call within its timeout.
   package static let policyAnswers = HealingInvariant.policyAnswers
 }

@@ -1,5 +1,5 @@
-import FaultlineGroups
 import FaultlineHealing
+import FaultlineIncidents
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft

@@ -209,12 +209,12 @@ package struct KVHealing: Sendable {
       events.append(output)
       let knowledge =
         trace.isOn ? tracer.record(output, of: healer, at: context.monotonic, &effects.telemetry) : nil
-      trace.remediation = tracer.remediation
+      trace.activeRemediation = tracer.activeRemediation
       switch output {
       case .decide(let decision): propose(decision, &raft, &actions, &trace, at: context.monotonic, &effects)
       case .step where raft.role != .leader, .refused: break
       case .step(.transferLeadership(let successor)): return .transferLeadership(to: [successor])
-      case .step(.run(let remedy, let subject)): run(remedy, on: subject, at: context.monotonic, &effects)
+      case .step(.run(let remediation, let subject)): run(remediation, on: subject, at: context.monotonic, &effects)
       case .step(let step):
         // A spare may be close to the expiry of its certificate, so a new member starts with a new one.
         if case .addLearner(let node) = step, identities.status != nil { requestRenewal(of: node, &effects) }
@@ -237,22 +237,23 @@ package struct KVHealing: Sendable {
     guard case .accepted(let index) = raft.propose(decision.bytes, &actions) else {
       return healer.finished(.refused, at: now)
     }
-    if let span = tracer.remediation?.span {
+    if let span = tracer.activeRemediation?.span {
       trace.proposed(index, term: raft.term, under: .key(span), &effects.telemetry)
     }
-    guard decision.remedy == .rebuild else { return }
+    guard decision.remediation == .rebuild else { return }
     guard let progress = raft.progress(of: decision.subject), progress.lost == .vote else {
       return healer.finished(.refused, at: now)
     }
     rebuild = Rebuild(subject: decision.subject, incarnation: progress.incarnation, term: raft.term, index: index)
   }
 
-  private mutating func run(_ remedy: Remedy, on subject: NodeID, at now: Instant, _ effects: inout Effects<RaftKV>)
-  {
-    switch remedy {
+  private mutating func run(
+    _ remediation: Remediation, on subject: NodeID, at now: Instant, _ effects: inout Effects<RaftKV>
+  ) {
+    switch remediation {
     case .restart:
       effects.append(.restart(Endpoint(subject)))
-      let deadline = now + healer.settings.value.loop.remedyTimeout
+      let deadline = now + healer.settings.value.loop.remediationTimeout
       restart = Restart(subject: subject, incarnation: healer.view[subject]?.incarnation, deadline: deadline)
     // Raft sends the snapshot and the log, and `continueRebuild` waits for that.
     case .rebuild: break
@@ -293,7 +294,7 @@ package struct KVHealing: Sendable {
   // MARK: Identities
 
   private func requestRenewal(of node: NodeID, _ effects: inout Effects<RaftKV>) {
-    let span = tracer.remediation?.span
+    let span = tracer.activeRemediation?.span
     guard node != healer.loop.id else { return effects.append(.identity(.renew, under: span)) }
     effects.send(KVMessage(.renewIdentity), to: Endpoint(node), under: span)
   }
@@ -303,7 +304,7 @@ package struct KVHealing: Sendable {
     effects.append(.identity(.renew, under: span))
     guard context.isTraced else { return }
     effects.report(.start(span, parent: .incoming))
-    effects.report(.annotate(span, "mape_k.action_type", .text(Remedy.renewIdentity.label)))
+    effects.report(.annotate(span, "mape_k.action_type", .text(Remediation.renewIdentity.label)))
     effects.report(.end(span, .ok))
   }
 
@@ -322,7 +323,8 @@ package struct KVHealing: Sendable {
     guard raft.leader == nil, let incident = healer.loop.incidents.first(where: { $0.cause == .quorumLost })
     else { return }
     let settings = healer.settings.value.loop
-    guard settings.policy != .none, settings.remedies.contains(.renewIdentity), identities.beginOwnRenewal(at: now)
+    guard settings.policy != .none, settings.remediations.contains(.renewIdentity),
+      identities.beginOwnRenewal(at: now)
     else { return }
     effects.append(.identity(.renew, under: HealerTracer.span(of: incident.id)))
   }

@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineHealing
-import FaultlineLanguage
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft

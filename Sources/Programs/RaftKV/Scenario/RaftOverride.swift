@@ -1,6 +1,6 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineHealing
-import FaultlineLanguage
 
 /// The keys with which a node or a variant overrides the settings of the cluster.
 ///
@@ -29,12 +29,12 @@ package struct RaftOverride: Hashable, Sendable {
   func sets(_ key: String) -> Bool { field.inner(key) != nil }
 
   /// The override for a baseline run, in which a loop that it configures applies no remediation.
-  var withoutRemedies: RaftOverride {
+  var withoutRemediations: RaftOverride {
     guard sets("healing") else { return self }
     var settings = RaftSettings()
     apply(to: &settings)
     var override = self
-    override.policySource = settings.healing?.withoutRemedies
+    override.policySource = settings.healing?.withoutRemediations
     return override
   }
 

@@ -1,7 +1,7 @@
 import FaultlineControlLoop
 import FaultlineEngine
-import FaultlineGroups
 import FaultlineHealing
+import FaultlineIncidents
 import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
@@ -112,12 +112,12 @@ extension RaftSettings {
     return group
   }
 
-  package var withoutRemedies: RaftSettings? {
+  package var withoutRemediations: RaftSettings? {
     guard mix.healing != nil else { return nil }
     var settings = self
-    settings.healing = healing?.withoutRemedies
-    settings.nodeOverrides = nodeOverrides.mapValues(\.withoutRemedies)
-    settings.variants = variants.map { Variant(name: $0.name, override: $0.override.withoutRemedies) }
+    settings.healing = healing?.withoutRemediations
+    settings.nodeOverrides = nodeOverrides.mapValues(\.withoutRemediations)
+    settings.variants = variants.map { Variant(name: $0.name, override: $0.override.withoutRemediations) }
     return settings
   }
 }

@@ -1,7 +1,7 @@
+import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
-import FaultlineLanguage
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePolicies

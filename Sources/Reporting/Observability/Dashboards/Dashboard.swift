@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineTelemetry
 
 /// A Grafana dashboard.
@@ -131,7 +131,7 @@ struct Dashboard {
         .lines("Bundle sequence number", .bundleSequence),
         .totals("Failed agent calls", .identityCallsFailed, by: ["reason"]),
         .totals("Rejected peers", .peersRefused, by: ["reason"]),
-        .totals("Remediations", .identityRemedies, by: ["remedy"]),
+        .totals("Remediations", .identityRemediations, by: ["remediation"]),
       ])
   }
 

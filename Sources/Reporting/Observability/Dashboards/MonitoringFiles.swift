@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 /// The files that `faultline export --dashboards` writes for Grafana, Prometheus and Alertmanager.
 package enum MonitoringFiles {

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineTelemetry
 
 /// A panel of a Grafana dashboard.

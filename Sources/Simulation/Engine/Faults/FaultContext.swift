@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// The context for parsing a fault: the hosts, links and resources that it may change, and its allowed time range.

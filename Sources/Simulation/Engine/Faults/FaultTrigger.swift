@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// An event that starts or ends a fault, such as "before the third rename on n2" or "when a node is elected".

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// Selects the hosts that a fault affects. It is resolved when the fault begins, and the hosts are fixed from then on.

@@ -6,4 +6,4 @@ duration: 15s
 cluster.server.healing.remediations: [transfer_leadership]
 faults:
   - {at: 2s, for: 10s, disk: {nodes: leader, sync: 200ms}}
-expect: [safety, linearizable, available, {measure: remedies, at_least: 1}]
+expect: [safety, linearizable, available, {measure: remediations, at_least: 1}]

@@ -20,4 +20,4 @@ expect:
   - linearizable
   - available: {grace: 5s}
   - redundancy: {within: 12s}
-  - {measure: remedies, at_least: 1}
+  - {measure: remediations, at_least: 1}

@@ -1,6 +1,6 @@
 import ArgumentParser
 import FaultlineCommand
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineReferenceExperiments
 import FaultlineRun

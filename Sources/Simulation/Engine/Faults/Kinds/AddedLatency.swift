@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// A fault that adds a fixed delay to the latency of links.

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// A fault that makes the clients of real servers send to some nodes quickly, without waiting long for responses.

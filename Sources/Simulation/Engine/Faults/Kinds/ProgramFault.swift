@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// A fault that suspends one thread of a real program: the thread that fired the fault's trigger.

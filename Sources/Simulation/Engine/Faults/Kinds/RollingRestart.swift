@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// A fault that restarts processes one at a time. A process is down for the duration `each`, and must then stay up

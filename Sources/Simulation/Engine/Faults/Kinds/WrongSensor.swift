@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 
 /// A fault that reports false CPU or memory utilization to processes. The actual utilization does not change.
 package struct WrongSensor: HostFault {

@@ -6,13 +6,13 @@ import FaultlinePrimitives
 extension Mesh {
   mutating func execute(_ effect: LoopEffect, _ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     switch effect {
-    case .perform(let ticket, let remedy, let subject, let attempt):
-      perform(remedy, on: subject, ticket, attempt, &context, &effects)
+    case .perform(let ticket, let remediation, let subject, let attempt):
+      perform(remediation, on: subject, ticket, attempt, &context, &effects)
     case .revoke(.throttle, _): serving.release()
     case .revoke(.reroute, let neighbor):
       healing.avoided.removeAll { $0 == neighbor }
       updateLinkCosts(&effects)
-    case .revoke(let remedy, let subject): dependencies?.value.set(remedy, on: subject, to: false)
+    case .revoke(let remediation, let subject): dependencies?.value.set(remediation, on: subject, to: false)
     case .ask(let question):
       healing.take(healing.loop.question(question, in: situation), at: context.monotonic)
       setAdvisorTimer(at: context.monotonic, &effects)
@@ -28,12 +28,12 @@ extension Mesh {
   }
 
   private mutating func perform(
-    _ remedy: Remedy, on subject: NodeID, _ ticket: Ticket, _ attempt: Int, _ context: inout StepContext,
+    _ remediation: Remediation, on subject: NodeID, _ ticket: Ticket, _ attempt: Int, _ context: inout StepContext,
     _ effects: inout Effects<Mesh>
   ) {
     let now = context.monotonic
     func isDone(_ node: inout Mesh) { node.healing.complete(ticket, attempt, .done, at: now) }
-    switch remedy {
+    switch remediation {
     case .throttle:
       serving.throttle()
       isDone(&self)
@@ -61,10 +61,10 @@ extension Mesh {
       clearCache(&effects)
       isDone(&self)
     case .degrade, .reweight:
-      guard remedy == .degrade || dependencies?.value.hasUpstream(besides: subject) == true else {
+      guard remediation == .degrade || dependencies?.value.hasUpstream(besides: subject) == true else {
         return healing.complete(ticket, attempt, .refused, at: now)
       }
-      dependencies?.value.set(remedy, on: subject, to: true)
+      dependencies?.value.set(remediation, on: subject, to: true)
       isDone(&self)
     case .restart where subject != id:
       effects.append(.restart(Endpoint(subject)))
@@ -76,7 +76,7 @@ extension Mesh {
       }
       healing.restart.begin(ticket, attempt, for: cause, at: now)
       decide(Registry.Decision(id, .quarantined), nil, attempt, now, &effects)
-    default: preconditionFailure("a mesh has no remediation \(remedy)")
+    default: preconditionFailure("a mesh has no remediation \(remediation)")
     }
   }
 

@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStatistics
@@ -7,7 +7,7 @@ import FaultlineText
 
 /// A report of the incidents that alerting rules detected and missed across many runs, with 95% confidence
 /// intervals.
-package struct RehearsalReport: Encodable {
+package struct AlertReport: Encodable {
   /// One alert's detection rate and delay for the incidents of one fault.
   private struct Response: Encodable {
     let alert: String
@@ -52,7 +52,7 @@ package struct RehearsalReport: Encodable {
   /// True if every alert could be evaluated.
   package var isConclusive: Bool { alerts.allSatisfy { $0.not_judged == nil } }
 
-  package init(_ scenarios: [(name: String, runs: [RehearsedRun])], _ rules: RuleSet) {
+  package init(_ scenarios: [(name: String, runs: [RunAlerts])], _ rules: RuleSet) {
     let all = scenarios.flatMap(\.runs)
     runs = all.count
     faults_without_effect = all.reduce(0) { $0 + $1.ineffectiveFaults }
@@ -72,7 +72,7 @@ package struct RehearsalReport: Encodable {
     }
   }
 
-  private static func fault(_ incidents: [RehearsedRun.Incident], of scenario: String, _ rules: RuleSet) -> Fault {
+  private static func fault(_ incidents: [RunAlerts.Incident], of scenario: String, _ rules: RuleSet) -> Fault {
     let missed = incidents.filter(\.isMissed)
     let responses = rules.alerts.compactMap { rule in
       let delays = incidents.compactMap { $0.delays[rule] }
@@ -94,7 +94,7 @@ package struct RehearsalReport: Encodable {
     delays.isEmpty ? nil : Intervals.percentile(50, sorted: delays.map(Double.init).sorted())
   }
 
-  private static func inconclusiveReason(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool)
+  private static func inconclusiveReason(to rule: Int, _ rules: RuleSet, _ runs: [RunAlerts], hasFired: Bool)
     -> String?
   {
     let expressions = rules.closure(of: rule).map(\.expression)

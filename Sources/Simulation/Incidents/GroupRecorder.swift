@@ -120,10 +120,10 @@ package struct GroupRecorder: Sendable {
     case .refused(let decision, let reason, _):
       group.refusals.append(
         GroupRecord.Notice(
-          atNS: now.nanoseconds, node: names[node.index], name: decision.remedy.word,
+          atNS: now.nanoseconds, node: names[node.index], name: decision.remediation.word,
           subject: names(of: [decision.subject]).listed, reason: reason))
-    case .step(.run(let remedy, _)):
-      if remedy.isDisruptive { group.disruptions += 1 }
+    case .step(.run(let remediation, _)):
+      if remediation.isDisruptive { group.disruptions += 1 }
       // The command that rebuilds a real server may have to remove it and add it again.
       lastRequester = nil
     case .step: lastRequester = node
@@ -160,7 +160,7 @@ extension ClusterHealingSettings {
   }
 
   /// The settings of a baseline run. The loop still probes, so that both runs are equal until the first remediation.
-  package var withoutRemedies: Self {
+  package var withoutRemediations: Self {
     var settings = self
     settings.loop.policy = .none
     settings.command = nil

@@ -5,7 +5,7 @@ import FaultlineTelemetry
 import FaultlineText
 
 /// The alerts that fired during one run, attributed to the injected faults that caused them.
-package struct RehearsedRun: Sendable {
+package struct RunAlerts: Sendable {
   /// One occurrence of an injected fault that affected the run and should therefore raise an alert.
   package struct Incident: Sendable {
     /// The index of the fault in the scenario.

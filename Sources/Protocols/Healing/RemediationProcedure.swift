@@ -11,11 +11,11 @@ package enum HealingStep: Hashable, Sendable {
   case promote(NodeID, replacing: NodeID?)
   case remove(NodeID)
   /// Applies a remediation that has only one step, such as a restart. The program must call `ClusterHealer.finished`.
-  case run(Remedy, on: NodeID)
+  case run(Remediation, on: NodeID)
 }
 
 /// A remediation in progress. Each step follows from the current membership, so another loop can continue the work.
-struct Remediation: Sendable {
+struct RemediationProcedure: Sendable {
   enum Progress {
     case step(HealingStep)
     case waiting
@@ -40,7 +40,7 @@ struct Remediation: Sendable {
     let view = safeguards.view
     let subject = decision.subject
     attempts += 1
-    switch decision.remedy {
+    switch decision.remediation {
     case .transferLeadership:
       if let leader = view.leader, leader != subject { return .ended(.done) }
       guard attempts <= Self.transferAttempts else { return .ended(.failed) }
@@ -48,12 +48,12 @@ struct Remediation: Sendable {
       return safeguards.successor.map { .step(.transferLeadership(to: $0)) } ?? .ended(.failed)
     case .addVoter: return view.voters.count >= view.size ? .ended(.done) : addVoter(replacing: nil, safeguards)
     case .replace, .remove:
-      let removesFirst = decision.remedy == .replace && safeguards.settings.removesFirst
+      let removesFirst = decision.remediation == .replace && safeguards.settings.removesFirst
       guard let role = view[subject]?.role, role != .spare else {
         return removesFirst && view.voters.count < view.size ? addVoter(replacing: nil, safeguards) : .ended(.done)
       }
       guard subject != view.leader else { return .ended(.failed) }
-      if decision.remedy == .replace, view.voters.count <= view.size {
+      if decision.remediation == .replace, view.voters.count <= view.size {
         // A dead voter contributes to no quorum, so its removal cannot cost one.
         let canRemove = removesFirst && role == .voter && view[subject]?.isAlive == false && view.hasQuorum
         if canRemove, safeguards.spare(replacing: subject) != nil { return .step(.remove(subject)) }
@@ -63,8 +63,8 @@ struct Remediation: Sendable {
     default:
       guard attempts == 1 else { return .waiting }
       // The cluster may have changed while the decision was committed.
-      let isSafe = safeguards.danger(of: decision.remedy, to: subject) == nil
-      return isSafe ? .step(.run(decision.remedy, on: subject)) : .ended(.refused)
+      let isSafe = safeguards.danger(of: decision.remediation, to: subject) == nil
+      return isSafe ? .step(.run(decision.remediation, on: subject)) : .ended(.refused)
     }
   }
 

@@ -48,9 +48,9 @@ struct GroupStudy {
       Set($1.voters).subtracting($0.voters)
     }
     let counts: [(Scenario.Measure, Int)] = [
-      (.remedies, record.incidents.flatMap(\.actions).count { $0.outcome != "refused" }),
+      (.remediations, record.incidents.flatMap(\.actions).count { $0.outcome != "refused" }),
       (.replacements, promoted.count),
-      (.refusedRemedies, record.refusals.count), (.handOvers, record.alerts.count),
+      (.refusedRemediations, record.refusals.count), (.alerts, record.alerts.count),
       (.falseAlarms, record.incidents.count { !$0.isTrue }),
     ]
     return figures + [Figures(.diagnosisTime, detections.map { Double($0.after.count) })]

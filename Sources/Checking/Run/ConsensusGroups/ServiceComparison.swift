@@ -22,7 +22,7 @@ struct ServiceComparison {
     let requests = clients.requests
     guard
       let utility = scoring.utility.value(
-        of: requests, timeout: workload.timeout, remedies: record?.disruptions ?? 0)
+        of: requests, timeout: workload.timeout, remediations: record?.disruptions ?? 0)
     else { return [] }
     let figures = [Figures(.utility, [utility])]
     guard canRepeat, scoring.needsBaseline(in: run.scenario),
@@ -54,7 +54,7 @@ struct ServiceComparison {
   /// Returns the operations of a run without remediation; nil if that run ended early.
   private func baseline(while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> ClientMeasures? {
     guard record?.incidents.contains(where: { !$0.actions.isEmpty }) == true,
-      let scenario = run.scenario.withoutRemedies
+      let scenario = run.scenario.withoutRemediations
     else { return clients }
     let visitor = BaselineVisitor(
       end: .zero + clients.scenario.duration, budget: run.budget, shouldContinue: shouldContinue)

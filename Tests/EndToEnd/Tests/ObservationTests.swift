@@ -1,7 +1,7 @@
 import Testing
 
 @Suite("Assertions and metrics from programs", .enabled(if: ServerRun.isSupported))
-struct ListeningTests {
+struct ObservationTests {
   private func printing(_ lines: String...) throws -> Workspace {
     try Workspace(
       "nodes: 1, server: {command: 'sleep 1; cat /scenario/lines; sleep 999'}",

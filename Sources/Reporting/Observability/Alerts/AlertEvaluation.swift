@@ -7,7 +7,7 @@ import FaultlineTelemetry
 import FaultlineText
 
 /// A scenario that is prepared for testing alerting rules against its faults.
-package struct Rehearsal {
+package struct AlertEvaluation {
   /// The sampling interval that is shortened if the scenario sets none.
   private static let typicalScrapeInterval = Nanoseconds.seconds(30)
 
@@ -50,7 +50,7 @@ package struct Rehearsal {
   package func perform(
     seed: UInt64, _ engine: RuleEngine, progress: (Scenario) -> (Run.Progress) -> Bool,
     keep: ((RunResult, [FiringAlert]) throws -> Void)?
-  ) throws -> RehearsedRun {
+  ) throws -> RunAlerts {
     func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
       let run = Run(scenario, seed: seed, telemetry: TelemetryPlan(scenario, spans: spans))
       let result = try run.perform(rendersReport: spans, progress: progress(scenario))
@@ -58,7 +58,7 @@ package struct Rehearsal {
     }
     let (result, evaluation) = try evaluate(scenario, spans: keep != nil)
     try keep?(result, evaluation.firings.map(\.alert))
-    return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {
+    return try RunAlerts(result.recording, until: result.end, evaluation, engine.rules, every: interval) {
       try evaluate(scenario(omittingFaults: $0), spans: false).1
     }
   }

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import Testing
 
 @Suite("Remediations")
-struct RemedyTests {
+struct RemediationTests {
   private func escalations(_ harness: DefaultHarness) -> [Int] {
     harness.reports.compactMap { report in
       guard case .escalated(_, let level) = report else { return nil }
@@ -33,9 +33,9 @@ struct RemedyTests {
   func serviceBack() {
     var harness = unhealthy()
     harness.levels[service] = 600_000
-    harness.effect = { harness, remedy, _ in
+    harness.effect = { harness, remediation, _ in
       harness.levels[cpu] = 100_000
-      if remedy == .failover { harness.levels[service] = 950_000 }
+      if remediation == .failover { harness.levels[service] = 950_000 }
     }
     harness.run(for: s(15))
     #expect(harness.actions == [.restart] && harness.closed.isEmpty && harness.loop.mode == .recovering)
@@ -48,7 +48,7 @@ struct RemedyTests {
   func sharedService() {
     var harness = unhealthy()
     harness.levels = [cpu: 990_000, memory: 990_000, service: 300_000]
-    harness.answer = { remedy, _, _ in remedy == .restart ? .done : .failed }
+    harness.answer = { remediation, _, _ in remediation == .restart ? .done : .failed }
     harness.effect = { harness, _, _ in harness.levels[cpu] = 100_000 }
     harness.run(for: s(25))
     #expect(!harness.actions.contains(.failover) && harness.loop.incidents.count == 2)
@@ -60,9 +60,9 @@ struct RemedyTests {
 
   @Test("An incident closes without any action if its symptom disappears")
   func selfResolving() {
-    var harness = unhealthy(.with(remedies: []))
+    var harness = unhealthy(.with(remediations: []))
     harness.run(for: s(3))
-    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
+    #expect(harness.count { if case .alerted(_, .exhausted) = $0 { true } else { false } } == 1)
     harness.levels[cpu] = 100_000
     harness.run(for: s(3))
     #expect(harness.closed == [.runaway] && harness.actions.isEmpty)
@@ -71,7 +71,7 @@ struct RemedyTests {
   @Test("An incident without a completed action closes with its symptom, even if service is poor")
   func selfResolvingWithPoorService() {
     // The only remediation failed and is in its cooldown.
-    var harness = unhealthy(.with(remedies: .restart))
+    var harness = unhealthy(.with(remediations: .restart))
     harness.levels[service] = 100_000
     harness.answer = { _, _, _ in .failed }
     harness.run(for: s(8))
@@ -109,10 +109,10 @@ struct RemedyTests {
   @Test("X12: if the first remediation fails, the next one is tried without waiting for a cooldown")
   func failedFirst() {
     var harness = unhealthy()
-    harness.answer = { remedy, _, _ in remedy == .restart ? .failed : .done }
+    harness.answer = { remediation, _, _ in remediation == .restart ? .failed : .done }
     harness.run(for: s(10))
     #expect(harness.actions == [.restart, .failover])
-    let (first, next) = (harness.tries[0].at, harness.tries.first { $0.remedy == .failover }!.at)
+    let (first, next) = (harness.tries[0].at, harness.tries.first { $0.remediation == .failover }!.at)
     #expect(next - first < s(4) && escalations(harness) == [1])
   }
 
@@ -145,7 +145,7 @@ struct RemedyTests {
   @Test("A rejected remediation is not retried, and the next one is tried immediately")
   func rejection() {
     var harness = unhealthy()
-    harness.answer = { remedy, _, _ in remedy == .restart ? .refused : .done }
+    harness.answer = { remediation, _, _ in remediation == .restart ? .refused : .done }
     harness.run(for: s(100))
     #expect(harness.actions == [.restart, .failover, .failover])
     #expect(harness.tries[1].at - harness.tries[0].at == ms(10))
@@ -158,7 +158,7 @@ struct RemedyTests {
   @Test("A rejected remediation has no cooldown for other incidents")
   func rejectedElsewhere() {
     var harness = unhealthy()
-    harness.answer = { remedy, _, _ in remedy == .restart ? .refused : nil }
+    harness.answer = { remediation, _, _ in remediation == .restart ? .refused : nil }
     harness.run(for: s(2))
     harness.levels[memory] = 990_000
     harness.run(for: s(2))
@@ -171,14 +171,14 @@ struct RemedyTests {
     harness.run(for: s(75))
     #expect(harness.actions == [.restart, .failover, .restart, .failover])
     #expect(escalations(harness) == [1, 2, 3, 4])
-    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
+    #expect(harness.count { if case .alerted(_, .exhausted) = $0 { true } else { false } } == 1)
     guard case .exhausted(let since) = harness.loop.incidents[0].state else {
       Issue.record("not exhausted: \(harness.loop.incidents)")
       return
     }
     harness.run(for: s(170))
     #expect(harness.actions.count == 6 && harness.tries[4].at == since + s(120))
-    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
+    #expect(harness.count { if case .alerted(_, .exhausted) = $0 { true } else { false } } == 1)
     #expect(harness.loop.incidents.count == 1)
     harness.levels[cpu] = 100_000
     harness.run(for: s(20))
@@ -187,7 +187,7 @@ struct RemedyTests {
 
   @Test("An exhausted incident closes when its symptom is gone, even if service is poor")
   func exhaustedCloses() {
-    var harness = unhealthy(.with(remedies: .restart))
+    var harness = unhealthy(.with(remediations: .restart))
     harness.levels[service] = 100_000
     harness.run(for: s(100))
     #expect(harness.actions.count == 2)
@@ -230,14 +230,14 @@ struct RemedyTests {
     #expect(harness.actions.count == 3)
     harness.run(for: s(200))
     // Neither incident blocks the other.
-    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 2)
+    #expect(harness.count { if case .alerted(_, .exhausted) = $0 { true } else { false } } == 2)
   }
 
   @Test("A reroute is not considered failed while another incident may explain the poor service")
   func rerouteNotBlamed() {
     var harness = DefaultHarness()
     harness.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, memory: 990_000, service: 500_000]
-    harness.answer = { remedy, _, _ in remedy == .reroute ? .done : .failed }
+    harness.answer = { remediation, _, _ in remediation == .reroute ? .done : .failed }
     harness.run(for: s(25))
     #expect(harness.actions.count { $0 == .reroute } == 1)
   }
@@ -272,7 +272,7 @@ struct RemedyTests {
   func quarantine() {
     var harness = DefaultHarness()
     harness.levels = [loss(1): 300_000, loss(2): 300_000, cpu: 100_000, service: 500_000]
-    harness.effect = { harness, remedy, _ in harness.context.isOutOfService = remedy == .quarantine }
+    harness.effect = { harness, remediation, _ in harness.context.isOutOfService = remediation == .quarantine }
     harness.run(for: s(120))
     #expect(harness.actions == [.quarantine] && harness.loop.mode == .degraded)
     harness.levels = [loss(1): 0, loss(2): 0, cpu: 100_000]
@@ -282,7 +282,7 @@ struct RemedyTests {
 
   @Test("Disabled remediations are skipped")
   func disabledRemediations() {
-    var harness = unhealthy(.with(remedies: .failover))
+    var harness = unhealthy(.with(remediations: .failover))
     harness.run(for: s(10))
     #expect(harness.actions == [.failover])
   }

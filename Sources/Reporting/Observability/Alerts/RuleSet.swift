@@ -1,4 +1,4 @@
-import FaultlineLanguage
+import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 
@@ -37,7 +37,7 @@ package struct RuleSet: Sendable {
     }
     for group in list(root?.inner("groups")) {
       if let field = group.inner("query_offset") ?? group.inner("limit") {
-        throw field.keyError("this key is not supported in a rehearsal; remove it")
+        throw field.keyError("this key is not supported in an alert evaluation; remove it")
       }
       for rule in list(group.inner("rules")) {
         func value(_ key: String) -> String { (try? rule.inner(key)?.text("a string")) ?? "" }
@@ -62,7 +62,7 @@ package struct RuleSet: Sendable {
 
   /// The rules serialized as a Prometheus rule file with a single group.
   var yaml: String {
-    rules.enumerated().reduce("groups:\n- name: rehearsal\n  rules:\n") { text, each in
+    rules.enumerated().reduce("groups:\n- name: faultline\n  rules:\n") { text, each in
       let (index, rule) = each
       var labels = rule.labels
       if rule.isAlert, title(of: index) != rule.name { labels[Self.indexLabel] = "\(index)" }

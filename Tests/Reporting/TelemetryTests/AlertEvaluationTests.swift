@@ -4,8 +4,8 @@ import FaultlinePrimitives
 import FaultlineText
 import Testing
 
-@Suite("Alert rehearsal")
-struct RehearsalTests {
+@Suite("Alert evaluation")
+struct AlertEvaluationTests {
   @Test("Selectors in an expression are distinguished from functions, labels, keywords, strings and comments")
   func selectors() {
     let source = #"""
@@ -19,8 +19,7 @@ struct RehearsalTests {
   }
 
   /// Faults are active from 10 s to 20 s, and from 40 s to 50 s. The rule has a window of 5 s and waits for 3 s.
-  private func rehearse(firing seconds: ClosedRange<Int64>, alsoWithoutFaults: Bool = false) throws -> RehearsedRun
-  {
+  private func evaluate(firing seconds: ClosedRange<Int64>, alsoWithoutFaults: Bool = false) throws -> RunAlerts {
     var recording = Recording(processes: [])
     var fault = FaultRecord(id: 1, name: "crash", timed: false)
     fault.effects[FaultRecord.Effect.processesCrashed.rawValue] = 2
@@ -33,7 +32,7 @@ struct RehearsalTests {
     let until = seconds.upperBound * 1_000_000_000
     evaluation.firings = [(0, FiringAlert(name: "A", instance: nil, from: from, until: until))]
     let rules = try RuleSet("groups: [{rules: [{alert: A, expr: 'rate(a[5s])', for: 3s}]}]", file: "rules.yml")
-    return try RehearsedRun(recording, until: .zero + .seconds(60), evaluation, rules, every: .seconds(1)) { _ in
+    return try RunAlerts(recording, until: .zero + .seconds(60), evaluation, rules, every: .seconds(1)) { _ in
       alsoWithoutFaults ? evaluation : .init()
     }
   }
@@ -41,7 +40,7 @@ struct RehearsalTests {
   @Test(
     "An alert belongs to a fault if its condition began during the fault or soon after", arguments: [13, 23, 31])
   func caught(second: Int64) throws {
-    let run = try rehearse(firing: second...35)
+    let run = try evaluate(firing: second...35)
     #expect(
       run.incidents[0].delays == [0: (second - 10) * 1_000_000_000] && run.incidents[1].isMissed
         && run.falseAlerts.isEmpty)
@@ -51,13 +50,13 @@ struct RehearsalTests {
     "An alert is a false positive if it matches no fault or also fires without faults",
     arguments: [(12, false), (32, false), (15, true)])
   func isFalse(second: Int64, alsoWithoutFaults: Bool) throws {
-    let run = try rehearse(firing: second...60, alsoWithoutFaults: alsoWithoutFaults)
+    let run = try evaluate(firing: second...60, alsoWithoutFaults: alsoWithoutFaults)
     #expect(run.falseAlerts == [0] && run.incidents.map(\.isMissed) == [true, true])
   }
 
   @Test("An incident is covered if an earlier incident's alert fires throughout it")
   func covered() throws {
-    #expect(try rehearse(firing: 15...50).incidents[1].isCovered)
-    #expect(try rehearse(firing: 15...45).incidents[1].isMissed)
+    #expect(try evaluate(firing: 15...50).incidents[1].isCovered)
+    #expect(try evaluate(firing: 15...45).incidents[1].isMissed)
   }
 }

@@ -14,9 +14,9 @@ package struct IncidentRecord {
   private let system: ManagedSystem
   /// The incident as it appears in reports. A contained incident may still be closed later.
   package private(set) var summary: RunSummary.Incident
-  /// The alert for an operator; nil if the incident was not handed over.
+  /// The alert for an operator; nil if there was none.
   private(set) var alert: GroupRecord.Notice?
-  package var handedOverAt: Instant? { alert.map { Instant(nanoseconds: $0.atNS) } }
+  package var alertedAt: Instant? { alert.map { Instant(nanoseconds: $0.atNS) } }
 
   package var isOpen: Bool { summary.isOpen || summary.end == "contained" }
 
@@ -44,7 +44,7 @@ package struct IncidentRecord {
   package mutating func take(_ event: HealingEvent) {
     switch event.kind {
     case .diagnosed: break
-    case .handedOver(let reason):
+    case .alerted(let reason):
       let why =
         switch reason {
         case .exhausted where cause == .quorumLost: "no remediation is safe without a quorum"
@@ -57,7 +57,7 @@ package struct IncidentRecord {
         }
       alert = GroupRecord.Notice(
         atNS: event.at.nanoseconds, node: summary.node, name: summary.cause, subject: summary.subject, reason: why)
-      summary.handedOver = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
+      summary.alerted = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
     // Observations are reported right after the diagnosis, and again before the incident ends.
     case .observed(let observations):
       if event.at == at {
@@ -73,11 +73,13 @@ package struct IncidentRecord {
     case .withdrawn: end("withdrawn", event.at)
     // The node that ran the loop stopped while the incident was open.
     case .lost: end("lost", event.at)
-    case .began(let remedy, let subject, _, _):
+    case .began(let remediation, let subject, _, _):
       summary.actions.append(
-        .init(atNS: event.at.nanoseconds, remedy: remedy.word, subject: names[subject.index]))
-    case .ended(let remedy, let subject, let outcome):
-      let index = summary.actions.lastIndex { $0.remedy == remedy.word && $0.subject == names[subject.index] }
+        .init(atNS: event.at.nanoseconds, remediation: remediation.word, subject: names[subject.index]))
+    case .ended(let remediation, let subject, let outcome):
+      let index = summary.actions.lastIndex {
+        $0.remediation == remediation.word && $0.subject == names[subject.index]
+      }
       if let index { summary.actions[index].outcome = "\(outcome)" }
     }
   }

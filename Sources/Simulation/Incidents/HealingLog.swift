@@ -12,9 +12,9 @@ package struct HealingEvent: Hashable, Sendable {
     case closed(Cause, NodeID)
     case contained(Cause, NodeID)
     case withdrawn(Cause, NodeID)
-    case began(Remedy, NodeID, against: Cause, of: NodeID)
-    case ended(Remedy, NodeID, ActionOutcome)
-    case handedOver(HandOver)
+    case began(Remediation, NodeID, against: Cause, of: NodeID)
+    case ended(Remediation, NodeID, ActionOutcome)
+    case alerted(AlertReason)
     /// A remediation was ineffective, or a contained incident affects the service again.
     case escalated
     /// The node that ran the loop stopped while the incident was open.
@@ -72,14 +72,15 @@ package struct HealingLog: Sendable {
       close(id)
       add(id, .withdrawn(cause, subject))
     case .contained(let id, let cause, let subject, _): add(id, .contained(cause, subject))
-    case .began(_, let remedy, let subject, let id):
+    case .began(_, let remediation, let subject, let id):
       guard let incident = open[node, default: []].first(where: { $0.id == id }) else {
         return
       }
-      add(id, .began(remedy, subject, against: incident.cause, of: incident.subject))
-    case .ended(_, let remedy, let subject, let outcome, let id): add(id, .ended(remedy, subject, outcome))
+      add(id, .began(remediation, subject, against: incident.cause, of: incident.subject))
+    case .ended(_, let remediation, let subject, let outcome, let id):
+      add(id, .ended(remediation, subject, outcome))
     case .observed(let id, let observations): add(id, .observed(observations))
-    case .handedOver(let id, let reason): add(id, .handedOver(reason))
+    case .alerted(let id, let reason): add(id, .alerted(reason))
     case .escalated(let id, _): add(id, .escalated)
     case .checked, .changedMode, .threshold: break
     }
