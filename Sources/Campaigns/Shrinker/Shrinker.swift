@@ -1,6 +1,8 @@
 import FaultlineEngine
 import FaultlineExecutor
+import FaultlineNode
 import FaultlinePrimitives
+import FaultlineRPC
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -361,5 +363,322 @@ extension Scenario {
   package var validated: Scenario? {
     guard let read = try? ScenarioReader.read(written: ScenarioWriter.tree(self)) else { return nil }
     return read == self ? read : nil
+  }
+}
+
+// MARK: - Choices
+
+extension RunResult {
+  /// The scenario with some of this run's random choices pinned: election timeouts, the unsynced writes that
+  /// survived crashes, and the client of each operation.
+  var withFixedChoices: Scenario {
+    let program = scenario.cluster.program
+    let distributions = program.drawn?.lengths(seed: seed) ?? []
+    guard !distributions.isEmpty else { return scenario }
+    let drawn = Choices(seed: seed, fixed: scenario.choices.map(\.fixed))
+    var choices = ChoiceList(scenario.choices)
+    for (index, draws) in recording.draws.enumerated().prefix(scenario.cluster.nodes.count) {
+      let node = NodeID(UInt32(index))
+      for ((purpose, distribution), count) in zip(zip(program.kind.lengths, distributions), draws.lengths) {
+        let key = Entities(Endpoint(node).word)
+        for number in 0..<count {
+          choices.fix(
+            .node(node), number, purpose, .length(drawn.choose(purpose, key, number, from: distribution)))
+        }
+      }
+      for incarnation in 0..<draws.incarnations {
+        choices.fix(
+          .node(node), incarnation, .crashSurvival,
+          .number(drawn.choose(.crashSurvival, Entities(Endpoint(node).word, incarnation + 1), 0, below: 4)))
+      }
+    }
+    if let workload = scenario.workload, workload.clients > 1, case .rate = workload.pacing {
+      for event in recording.history where event.kind == .invoke {
+        // This assumes that all clients were up.
+        let number = UInt64(event.operation)
+        let client = drawn.choose(.arrivalTarget, Entities(number), 0, below: UInt64(workload.clients))
+        choices.fix(.operation, number, .arrivalTarget, .number(client))
+      }
+    }
+    return scenario.changed { $0.choices = choices.all }
+  }
+
+  /// Like `withFixedChoices`, but also pins the random choices for every message and sync, and disables all other
+  /// link and disk randomness. If faults or overrides changed link or disk settings, the original choices cannot be
+  /// reconstructed, so the new run may differ from the original.
+  ///
+  /// - Parameter isPlain: whether to replace the random durations that cannot be pinned with a constant 1 ms.
+  func withFixedEnvironment(isPlain: Bool) -> Scenario {
+    let drawn = Choices(seed: seed, fixed: scenario.choices.map(\.fixed))
+    var choices = ChoiceList(withFixedChoices.choices)
+    let profile = scenario.network.base
+    for link in recording.links {
+      for (kind, count) in link.messages.enumerated() {
+        for number in 0..<count {
+          let message = NamedChoice.Subject.message(kind: UInt8(kind), from: link.from, to: link.to)
+          let key = Entities.message(
+            from: Endpoint(link.from).word, to: Endpoint(link.to).word, kind: UInt8(kind), group: 0)
+          func happens(_ purpose: Purpose, _ chance: Ratio) -> Bool {
+            guard !chance.isZero, drawn.choose(purpose, key, number, chance: chance) else { return false }
+            choices.fix(message, number, purpose, .truth(true))
+            return true
+          }
+          if happens(.filter, profile.drop) || happens(.loss, profile.loss) { continue }
+          choices.fix(
+            message, number, .latency, .length(drawn.choose(.latency, key, number, from: profile.latency)))
+          guard profile.transport == .datagram else { continue }
+          if happens(.reordering, profile.reordering) {
+            choices.fix(
+              message, number, .reorderDelay,
+              .length(drawn.choose(.reorderDelay, key, number, from: profile.reorderDelay)))
+          }
+          _ = happens(.duplication, profile.duplication)
+        }
+      }
+    }
+    for (index, draws) in recording.draws.enumerated().prefix(scenario.cluster.nodes.count) {
+      let node = NodeID(UInt32(index))
+      for number in 0..<draws.syncs {
+        let time = drawn.choose(.diskSync, Entities(Endpoint(node).word), number, from: scenario.disks.base.sync)
+        choices.fix(.node(node), number, .diskSync, .length(time))
+      }
+    }
+    return scenario.changed {
+      $0.choices = choices.all
+      $0.network.base.loss = .zero
+      $0.network.base.drop = .zero
+      $0.network.base.reordering = .zero
+      $0.network.base.duplication = .zero
+      if $0.network.base.setup == .constant(.zero) { $0.network.base = $0.network.base.connectingInstantly }
+      $0.network.base.setupFailure = .zero
+      guard isPlain else { return }
+      $0.network.base.latency = .constant(.milliseconds(1))
+      $0.network.base = $0.network.base.connectingInstantly
+      $0.disks.base.sync = .constant(.milliseconds(1))
+    }
+  }
+}
+
+/// A list of pinned choices without duplicates. Existing entries are never overwritten.
+private struct ChoiceList {
+  private(set) var all: [NamedChoice]
+  private var known: Set<NamedChoice>
+
+  init(_ choices: [NamedChoice]) {
+    all = choices
+    known = Set(choices.map(Self.identity))
+  }
+
+  mutating func fix(
+    _ subject: NamedChoice.Subject, _ number: UInt64, _ purpose: Purpose, _ value: FixedChoice.Value
+  ) {
+    let choice = NamedChoice(subject, number: number, purpose, value)
+    if known.insert(Self.identity(choice)).inserted { all.append(choice) }
+  }
+
+  private static func identity(_ choice: NamedChoice) -> NamedChoice {
+    NamedChoice(choice.subject, number: choice.number, choice.purpose, .number(0))
+  }
+}
+
+extension Scenario {
+  /// A copy of the scenario with jitter disabled for client retries. Without jitter, clients always wait for the
+  /// full backoff, so the copy also has a longer duration.
+  var withoutRetryJitter: Scenario {
+    changed {
+      guard let backoff = $0.workload?.calls.backoff, !backoff.jitter.isZero else { return }
+      $0.duration = $0.duration + backoff.longest
+      $0.workload?.calls.backoff = Backoff(
+        initial: backoff.initial, factorThousandths: backoff.factorThousandths, longest: backoff.longest,
+        jitter: .zero)
+    }
+  }
+
+  /// Returns the scenario with its operations renumbered from 0 and pinned to their arrival times in `run`.
+  /// Renumbering may change what each operation does.
+  func renumbered(_ run: RunResult) -> Scenario {
+    guard var workload, case .rate = workload.pacing else { return self }
+    let made = run.recording.history.filter { $0.kind == .invoke }.sorted {
+      ($0.at, $0.operation) < ($1.at, $1.operation)
+    }
+    guard !made.isEmpty else { return self }
+    workload.only = made.indices.map { UInt64($0) }
+    var last = workload.start + (run.recording.readyAt - .zero)
+    var fixed = choices.filter { $0.subject != .operation }
+    for (number, event) in made.enumerated() {
+      let client = choices.first {
+        $0.subject == .operation && $0.number == UInt64(event.operation) && $0.purpose == .arrivalTarget
+      }
+      if var client {
+        client.number = UInt64(number)
+        fixed.append(client)
+      }
+      fixed.append(
+        NamedChoice(
+          .operation, number: UInt64(number), .arrivalInterval, .length(max(.zero, event.at - last))))
+      last = event.at
+    }
+    return changed {
+      $0.workload = workload
+      $0.choices = fixed
+    }
+  }
+}
+
+// MARK: - Robustness
+
+extension Shrinker {
+  /// The number of other seeds by which a candidate's robustness is judged, and how many of them are enough.
+  private static let sampledSeeds = 6
+  private static let enoughSeeds = 5
+  private static let maxTriggerWait = Nanoseconds.seconds(1)
+
+  /// Shrinks a finding so that it is likely to fail after a rebuild of the program too. Unlike `shrink()`, it keeps the
+  /// workload, the nodes and the selectors, leaves margins, and replaces node names by roles.
+  ///
+  /// - Parameters:
+  ///   - roles: the selectors that may replace a node's name.
+  ///   - latestEnd: the time by which all faults must have ended.
+  ///   - keepsLength: whether a fault must not be made longer.
+  /// - Returns: how many other seeds were tried with the result, and how many failed; nil if there was no time for that.
+  package mutating func shrinkRobustly(roles: [Selector], latestEnd: Instant, keepsLength: (FaultAction) -> Bool)
+    -> (runs: Int, failures: Int)?
+  {
+    let original = best.scenario
+    isolateEpisode()
+    removeLateFaults()
+    if !usesRealProcesses { minimizeFaultsIfRare() }
+    minimizeFaults()
+    trimEnd()
+    for index in best.scenario.faults.indices { simplifyAction(ofFault: index) }
+    generalizeTargets(to: roles)
+    let units = Self.roundUnits.filter { $0 * 8 <= original.duration.count }
+    // Steps that wait for events end at `heal_at`, which has moved with the end of the run.
+    let latestEnd = latestEnd - (original.duration - best.scenario.duration)
+    let end = max(latestEnd, best.scenario.lastFaultEnd)
+    let rounded = units.map { best.scenario.rounded(to: $0, except: keepsLength) }.filter { $0.lastFaultEnd <= end }
+    _ = acceptFirst(Array(rounded.prefix { $0 != best.scenario }), "fault times")
+    let stopped = units.map(best.scenario.stoppingClients(onMultipleOf:))
+    _ = acceptFirst(Array(stopped.prefix { $0 != best.scenario }), "end of the workload")
+    isMinimal = shouldContinue
+    _ = acceptFirst([best.scenario.withFaultsNumbered], "fault IDs")
+    // No candidate of a scenario that a file cannot express was run.
+    guard control.validate(original) != nil, var failures = reproductions() else { return nil }
+    if usesRealProcesses { addTriggers(until: latestEnd, failures: &failures) }
+    relaxTriggers(failures: &failures)
+    lengthenFaults(until: latestEnd, except: keepsLength, failures: &failures)
+    return (Self.sampledSeeds, failures)
+  }
+
+  /// Returns how many of the sampled seeds reproduce the failure; nil if there was no time to try all of them.
+  private mutating func reproductions() -> Int? {
+    guard shouldContinue else { return nil }
+    let failing = failingSeeds(
+      of: best.scenario, among: (1...Self.sampledSeeds).map { best.scenario.seed &+ UInt64($0) })
+    return shouldContinue ? failing.count : nil
+  }
+
+  /// Removes the faults that begin after the failure, in one step.
+  private mutating func removeLateFaults() {
+    guard let run = details, let failure = run.failedAt else { return }
+    let early = zip(best.scenario.faults, run.recording.faults).filter { _, record in
+      record.occurrences.contains { $0.from <= failure }
+    }
+    _ = acceptFirst([best.scenario.with(faults: early.map(\.0))], "faults")
+  }
+
+  /// Replaces a node's name by the role that the node had, first in all faults together and then in single ones.
+  private mutating func generalizeTargets(to roles: [Selector]) {
+    let all = Array(best.scenario.faults.indices)
+    for indices in [all] + (all.count > 1 ? all.map { [$0] } : []) {
+      for role in roles {
+        let named = indices.flatMap { best.scenario.faults[$0].actions[0].sides }.filter { $0.count == 1 }.joined()
+        let candidates = Set(named).sorted().map { best.scenario.replacing($0, by: role, inFaults: indices) }
+        let before = best
+        // If the role selects other nodes, the run fails with any node, and the role would mislead.
+        if acceptFirst(candidates, "roles") != nil, best.outline.targets != before.outline.targets { best = before }
+      }
+    }
+  }
+
+  /// Accepts the first candidate that fails, unless fewer than `minimum` of the sampled seeds fail with it.
+  ///
+  /// - Returns: the number of those seeds; nil if nothing was accepted.
+  private mutating func accept(_ candidates: [Scenario], _ stage: String, ifFailuresReach minimum: Int) -> Int? {
+    let before = best
+    guard acceptFirst(candidates, stage) != nil else { return nil }
+    if let count = reproductions(), count >= minimum { return count }
+    best = before
+    return nil
+  }
+
+  /// Lets a system call start a crash instead of a time, if more seeds fail then. A crash that must fall between two
+  /// calls would otherwise miss them after any change of the program's timing.
+  private mutating func addTriggers(until end: Instant, failures: inout Int) {
+    for index in best.scenario.faults.indices.reversed() {
+      let timed = best.scenario
+      guard case .once(_, let until, let action) = timed.faults[index].schedule, timed.faults[index].trigger == nil,
+        case .hosts(let nodes) = action.selectors.first, until < end
+      else { continue }
+      var tried: Set<FaultTrigger.Event> = []
+      for case let event? in action.fault.preferredTriggers where failures < Self.enoughSeeds {
+        guard tried.insert(event).inserted else { continue }
+        var trigger = FaultTrigger(event, on: Array(nodes))
+        trigger.needsUnsynced = action.fault is PowerLoss
+        trigger.timeout = min(Self.maxTriggerWait, end - until)
+        var faults = best.scenario.faults
+        faults[index].trigger = trigger
+        let triggered = best.scenario.with(faults: faults)
+        failures = accept([triggered], "triggers", ifFailuresReach: failures + 1) ?? failures
+      }
+    }
+  }
+
+  /// Stops the triggers from waiting for unsynced changes, if at least half as many seeds fail then. After a missing
+  /// sync is added, such a trigger never fires, and the scenario is inconclusive instead of passing.
+  private mutating func relaxTriggers(failures: inout Int) {
+    var faults = best.scenario.faults
+    guard faults.contains(where: { $0.trigger?.needsUnsynced == true }) else { return }
+    for index in faults.indices { faults[index].trigger?.needsUnsynced = false }
+    let relaxed = best.scenario.with(faults: faults)
+    failures = accept([relaxed], "triggers", ifFailuresReach: (failures + 1) / 2) ?? failures
+  }
+
+  /// Makes the faults longer if no fewer seeds fail then, because a failure may occur just before its fault ends.
+  private mutating func lengthenFaults(
+    until end: Instant, except keepsLength: (FaultAction) -> Bool, failures: inout Int
+  ) {
+    for factor: Int64 in [2, 2] where failures < Self.enoughSeeds {
+      var longer = best.scenario
+      for (index, fault) in longer.faults.enumerated() {
+        guard case .once(let at, let until, let action) = fault.schedule, !keepsLength(action), fault.trigger == nil
+        else { continue }
+        longer = longer.with(
+          fault: index, .once(at: at, until: max(until, min(end, at + (until - at) * factor)), action))
+      }
+      guard let count = accept([longer], "margins", ifFailuresReach: failures) else { return }
+      failures = count
+    }
+  }
+}
+
+extension Scenario {
+  fileprivate var lastFaultEnd: Instant {
+    faults.compactMap { if case .once(_, let until, _) = $0.schedule { until } else { nil } }.max() ?? .zero
+  }
+
+  fileprivate func stoppingClients(onMultipleOf unit: Int64) -> Scenario {
+    guard let stop = workload?.stop.nanoseconds else { return self }
+    return changed { $0.workload?.stop = Instant(nanoseconds: (stop + unit - 1) / unit * unit) }
+  }
+
+  fileprivate func replacing(_ node: NodeID, by role: Selector, inFaults indices: [Int]) -> Scenario {
+    indices.reduce(self) { scenario, index in
+      // A trigger watches particular nodes, so its fault must stay on them.
+      guard case .once(let at, let until, let action) = faults[index].schedule, faults[index].trigger == nil,
+        let general = action.mapSelectors({ $0 == .hosts([node]) ? role : $0 })
+      else { return scenario }
+      return scenario.with(fault: index, .once(at: at, until: until, general))
+    }
   }
 }

@@ -4,7 +4,9 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineTelemetry
 import FaultlineWorkloads
 import Synchronization
 
@@ -319,5 +321,344 @@ extension Scenario {
   /// because these control the verify phase.
   package var withoutChecks: Scenario {
     cluster.program.kind.usesRealProcesses ? self : changed { $0.expectations = [] }
+  }
+}
+
+// MARK: - Telemetry
+
+extension Scenario {
+  /// The default metrics interval in whole seconds. Yields about 300 samples for five nodes, and fewer for larger
+  /// clusters to limit file size.
+  package var defaultSamplingInterval: Nanoseconds {
+    let samples = Int64(max(10, 1_500 / max(5, cluster.nodes.count)))
+    return .seconds(max(1, (duration / samples).count / 1_000_000_000))
+  }
+}
+
+extension TelemetryPlan {
+  /// Creates the telemetry plan that a scenario specifies.
+  package init(_ scenario: Scenario, spans: Bool = true, metrics: Bool = true) {
+    self.init(
+      spans: spans, sampling: metrics ? scenario.telemetry.interval ?? scenario.defaultSamplingInterval : nil)
+    settings = scenario.telemetry
+    guard spans else { return }
+    // Trace IDs must stay the same if the run is replayed with a different sampler.
+    var digest = Digest()
+    digest.fold(bytes: Array(ScenarioWriter.yaml(scenario.changed { $0.telemetry = TelemetrySettings() }).utf8))
+    identity = digest.words.low
+  }
+}
+
+/// The time of a diagnosis, and how long after the start of its fault it was made.
+typealias Detection = (at: Instant, after: Nanoseconds)
+
+/// Adds the spans and metrics that depend on the faults or the verdict, which no process can report.
+extension RunResult {
+  private struct Failure {
+    let name: String
+    let detail: String
+    let at: Instant
+    let process: Int?
+    /// The numbers of the operations that demonstrate the failure.
+    var operations: [UInt64] = []
+  }
+
+  private static let maxLinks = 8
+
+  mutating func completeTelemetry(_ plan: TelemetryPlan, _ healing: HealingReport?, _ study: GroupStudy?) {
+    if plan.sampling != nil {
+      addFaults()
+      addViolationCounts()
+      if let healing {
+        addDetectionTimes(healing.injections.compactMap { each in each.diagnosed.map { (each.from + $0, $0) } })
+      } else if let study, scenario.group.loop != nil {
+        addDetectionTimes(study.detections)
+        if scenario.cluster.program.kind.usesRealProcesses { addRoles() }
+      }
+    }
+    guard plan.spans, plan.settings.sampler != .alwaysOff else { return }
+    for (number, failure) in failures.enumerated() {
+      addSpan(failure, id: max(1, avalanche(digest.words.low &+ UInt64(number))))
+    }
+    plan.settings.tail?.apply(to: &recording.traces, &recording.metrics)
+  }
+
+  private var failures: [Failure] {
+    violations.map { Failure(name: "\($0.invariant)", detail: $0.detail, at: $0.at, process: $0.process) }
+      + findings.filter { $0.outcome == .violated && $0.name != "safety" }.map { finding in
+        if let proof, finding.symptom == Symptom(finding.name, [.name(proof.name)]) {
+          return Failure(
+            name: finding.name, detail: finding.detail, at: failedAt ?? end, process: nil,
+            operations: proof.operations.map(\.number))
+        }
+        guard finding.name == "linearizable", let explanation else {
+          return Failure(name: finding.name, detail: finding.detail, at: end, process: nil)
+        }
+        return Failure(
+          name: finding.name, detail: explanation.sentence,
+          at: explanation.culprit.end.map(Instant.init(nanoseconds:)) ?? end,
+          process: recording.processes.firstIndex(of: explanation.culprit.process),
+          operations: ([explanation.culprit] + explanation.proof).map(\.number))
+      }
+  }
+
+  private mutating func addSpan(_ failure: Failure, id: UInt64) {
+    let involved = recording.traces.spans.filter { span in
+      failure.operations.isEmpty
+        ? span.key.type != .violation && span.context.process == failure.process
+          && (span.start...span.end).contains(failure.at)
+        : span.key.type == .operation && failure.operations.contains(span.key.number)
+    }
+    let context = TraceContext(
+      trace: TraceID(high: digest.words.high, low: id), span: id, process: failure.process ?? 0)
+    var span = Span(SpanKey(.violation), context, parent: 0, start: failure.at)
+    span.status = .error("violated")
+    recording.traces.spans.append(span)
+    recording.traces.add(.exception(type: failure.name, message: failure.detail), to: context)
+    for other in involved.suffix(Self.maxLinks) { recording.traces.add(.link(other.context), to: context) }
+  }
+
+  // MARK: Metrics
+
+  private mutating func addFaults() {
+    let times = recording.metrics.times
+    for (name, faults) in Dictionary(grouping: recording.faults, by: \.name).sorted(by: { $0.key < $1.key }) {
+      var values = times.map { _ in Int64(0) }
+      for occurrence in faults.flatMap(\.occurrences) {
+        let first = times.indices.partitioningIndex { times[$0] >= occurrence.from }
+        let last = times.indices.partitioningIndex { times[$0] >= occurrence.until ?? end }
+        for index in first..<min(last + 1, times.count) { values[index] = 1 }
+      }
+      recording.metrics.series.append(.init(.faultActive, labels: [name], values: values))
+    }
+  }
+
+  /// Adds the voter and leader gauges, which real servers do not report themselves.
+  private mutating func addRoles() {
+    guard let group else { return }
+    let times = recording.metrics.times.map(\.nanoseconds)
+    let voters = times.map { time in group.memberships.last { $0.atNS <= time }?.voters ?? [] }
+    let leaders = times.map { time in group.leaders.last { $0.atNS <= time }?.node }
+    for up in recording.metrics.series where up.metric == .processUp {
+      guard let process = up.process, process < scenario.cluster.nodes.count else { continue }
+      let name = scenario.cluster.nodes[process]
+      let isVoter = zip(up.values, voters).map { $1.contains(name) ? $0 : 0 }
+      let isLeader = zip(up.values, leaders).map { $1 == name ? $0 : 0 }
+      recording.metrics.series.append(.init(.raftIsVoter, process: process, values: isVoter))
+      // The leader is known only if the scenario says how to find it.
+      guard scenario.findsLeader else { continue }
+      recording.metrics.series.append(.init(.raftIsLeader, process: process, values: isLeader))
+    }
+  }
+
+  private mutating func addViolationCounts() {
+    // Always emit at least one series, so that alerting rules have data to match.
+    let byName = failures.isEmpty ? ["none": []] : Dictionary(grouping: failures, by: \.name)
+    for (name, failures) in byName.sorted(by: { $0.key < $1.key }) {
+      let values = recording.metrics.times.map { time in Int64(failures.count { $0.at <= time }) }
+      recording.metrics.series.append(.init(.violations, labels: [name], values: values))
+    }
+  }
+
+  private mutating func addDetectionTimes(_ detections: [Detection]) {
+    var waiting = detections.sorted { $0.at > $1.at }
+    var histogram = Histogram(isExponential: scenario.telemetry.histogramsAreExponential)
+    let histograms = recording.metrics.times.map { time in
+      while let next = waiting.last, next.at <= time { histogram.observe(waiting.removeLast().after) }
+      return histogram
+    }
+    recording.metrics.series.append(.init(.timeToDetect, histograms: histograms))
+  }
+}
+
+extension Scenario {
+  package func changed(_ change: (inout Scenario) -> Void) -> Scenario {
+    var scenario = self
+    change(&scenario)
+    return scenario
+  }
+}
+
+// MARK: - Event trace
+
+extension Run {
+  /// Runs the scenario from its first event to its end and records a trace of all events. This is several times slower
+  /// than a normal run.
+  ///
+  /// - Parameter progress: called periodically; returns false to stop the run.
+  /// - Returns: the trace and the final checkpoint; nil if the run was stopped.
+  package func trace(
+    progress: @escaping (Progress) -> Bool = { _ in true }
+  ) -> (trace: EventTrace, end: Checkpoint)? {
+    scenario.simulate(
+      seed: seed, eventRecording: .trace,
+      for: Tracing(budget: budget, progress: progress))
+  }
+
+  private struct Tracing: SimulationVisitor {
+    let budget: UInt64
+    let progress: (Progress) -> Bool
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> (trace: EventTrace, end: Checkpoint)?
+    where J.Watched == P {
+      while true {
+        let left = min(simulation.eventsBetweenChecks, budget - simulation.events)
+        let stop = J.run(&simulation, until: simulation.end, budget: left)
+        let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
+        guard progress(Progress(checkpoint)) else { return nil }
+        if stop == .reached, simulation.now < simulation.end { continue }
+        if stop != .budget || simulation.events >= budget { return (simulation.eventTrace(), checkpoint) }
+      }
+    }
+  }
+}
+
+// MARK: - Inspection
+
+extension Run {
+  /// A position in a run, given as a time or an event count.
+  package enum Moment: Hashable, Sendable {
+    /// The position after all events up to and including this time.
+    case time(Instant)
+    /// The point in a run at which the given number of events have been processed.
+    case event(UInt64)
+
+    /// Parses a time such as `12.5s`, or an event number such as `4711` or `#4711`.
+    package init?(_ text: String) {
+      let digits = text.hasPrefix("#") ? String(text.dropFirst()) : text
+      if let event = UInt64(digits) {
+        self = .event(event)
+      } else if let time = ScenarioReader.duration(text) {
+        self = .time(.zero + time)
+      } else {
+        return nil
+      }
+    }
+  }
+
+  /// The state of the cluster at a moment, or at the end of the run if that comes first.
+  ///
+  /// - Parameter shouldContinue: called periodically; returns false to stop the run.
+  /// - Throws: `Interrupted` if `shouldContinue` returned false.
+  package func inspect(
+    at moment: Moment, while shouldContinue: @escaping () -> Bool = { true }
+  ) throws(Interrupted) -> Inspection {
+    let visitor = InspectionVisitor(moment: moment, shouldContinue: shouldContinue)
+    guard let inspection = scenario.simulate(seed: seed, for: visitor) else { throw Interrupted() }
+    return inspection
+  }
+
+  private struct InspectionVisitor: SimulationVisitor {
+    let moment: Moment
+    let shouldContinue: () -> Bool
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Inspection? where J.Watched == P {
+      simulation.run(to: moment, while: shouldContinue).map { _ in simulation.inspection() }
+    }
+  }
+
+  /// A replay of real programs that is paused between two events.
+  package struct PausedRun {
+    package let machines: any MachineAccess
+    package let now: () -> Instant
+    package let isUp: (_ process: Int) -> Bool
+    /// Makes a host take a step at the current time.
+    package let wake: (_ process: Int) -> Void
+    /// Runs the next event, even past the end of the run. Returns false if no event is due within a year of virtual
+    /// time.
+    package let step: () -> Bool
+  }
+
+  /// Replays a run of real programs up to `moment`, or to its end if that comes first, and calls `body`.
+  ///
+  /// - Parameters:
+  ///   - prepare: called before the first event.
+  ///   - body: receives the paused run, which must not escape the call.
+  /// - Throws: `Interrupted` if `shouldContinue` returned false, and the errors of `body`.
+  /// - Precondition: the nodes are real processes.
+  package func halt(
+    at moment: Moment, while shouldContinue: @escaping () -> Bool,
+    prepare: @escaping (any MachineAccess) -> Void = { _ in },
+    _ body: @escaping (PausedRun) throws -> Void
+  ) throws {
+    try scenario.simulate(
+      seed: seed, for: PauseVisitor(moment: moment, shouldContinue: shouldContinue, prepare: prepare, body: body)
+    )
+    .get()
+  }
+
+  private struct PauseVisitor: SimulationVisitor {
+    let moment: Moment
+    let shouldContinue: () -> Bool
+    let prepare: (any MachineAccess) -> Void
+    let body: (PausedRun) throws -> Void
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Result<Void, any Error>
+    where J.Watched == P {
+      guard let machines = simulation.plan.system as? any MachineAccess else {
+        preconditionFailure("only real programs have machines")
+      }
+      prepare(machines)
+      guard simulation.run(to: moment, while: shouldContinue) != nil else { return .failure(Interrupted()) }
+      var halted = simulation
+      let halt = PausedRun(
+        machines: machines, now: { halted.now }, isUp: { halted.isUp($0) }, wake: { halted.wake($0) },
+        step: { J.run(&halted, until: halted.now + .seconds(365 * 86_400), budget: 1) != .reached })
+      return Result { try body(halt) }
+    }
+  }
+}
+
+extension Simulation where J: ProgramChecker {
+  fileprivate mutating func run(to moment: Run.Moment, while shouldContinue: () -> Bool) -> StopReason? {
+    switch moment {
+    case .time(let time): run(until: time, while: shouldContinue)
+    case .event(let number): run(until: .never, budget: number, while: shouldContinue)
+    }
+  }
+}
+
+// MARK: - Stalls
+
+/// Diagnoses a stall by replaying the run up to the recovery deadline, because the cause may be gone by the end of
+/// the run.
+extension Run {
+  enum StallDiagnosis {
+    case read(Stall?)
+    case interrupted
+  }
+
+  func stall(from heal: Instant, to deadline: Instant, while shouldContinue: @escaping () -> Bool) -> StallDiagnosis
+  {
+    let wait = StallVisitor(scenario: scenario, heal: heal, deadline: deadline, shouldContinue: shouldContinue)
+    return scenario.simulate(seed: seed, digests: false, for: wait)
+  }
+
+  private struct StallVisitor: SimulationVisitor {
+    /// The number of times to check for a quorum between the healing of the faults and the recovery deadline.
+    static let quorumChecks: Int64 = 32
+
+    let scenario: Scenario
+    let heal: Instant
+    let deadline: Instant
+    let shouldContinue: () -> Bool
+
+    private func quorumLoss<P, J: ProgramChecker>(in simulation: Simulation<P, J>) -> QuorumLoss<P, J> {
+      // A mesh serves requests without its group.
+      let group = scenario.cluster.program.about.heals ? nil : simulation.checker.group
+      let voters = group?.memberships.last.map { scenario.nodes(named: $0.voters).map(\.index) }
+      return QuorumLoss(simulation, scenario, voters: voters)
+    }
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> StallDiagnosis where J.Watched == P {
+      var hadQuorum = false
+      guard simulation.run(until: heal, while: shouldContinue) != nil else { return .interrupted }
+      for check in 1...Self.quorumChecks {
+        let moment = deadline - (deadline - heal) / Self.quorumChecks * (Self.quorumChecks - check)
+        guard simulation.run(until: moment, while: shouldContinue) != nil else { return .interrupted }
+        hadQuorum = hadQuorum || quorumLoss(in: simulation).hasQuorum
+      }
+      return .read(hadQuorum ? J.stall(in: simulation, scenario) : quorumLoss(in: simulation).stall)
+    }
   }
 }

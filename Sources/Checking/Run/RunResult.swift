@@ -4,7 +4,11 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineStorage
+import FaultlineSystem
+import Glibc
 
 /// An event trace recorded during a run. All instances compare equal, so that enabling tracing does not affect
 /// whether two run results are equal.
@@ -100,5 +104,397 @@ package struct RunResult: Hashable, Sendable {
       let isIdle = recording.history.isEmpty && scenario.operationWindow != nil
       return isIdle || recording.faults.contains(where: \.wasIneffective) || !recording.unreachedChoices.isEmpty
     }
+  }
+}
+
+// MARK: - Summary
+
+extension RunResult {
+  /// Builds the run summary that is used for reports and `summary.json`.
+  ///
+  /// - Parameters:
+  ///   - version: the Faultline version.
+  ///   - wall: how long the run took in real time.
+  ///   - replay: the command that reproduces the run.
+  package func summary(version: String = "", wall: Nanoseconds = .zero, replay: String = "") -> RunSummary {
+    var summary = RunSummary(seed: seed, verdict: verdict)
+    summary.scenario = scenario.name
+    summary.description = scenario.description
+    summary.version = version
+    summary.digest = digest.hexadecimal
+    summary.virtualNS = end.nanoseconds
+    summary.wallNS = wall.count
+    summary.events = events
+    summary.messages = .init(recording.messages)
+    summary.operations = .init(recording.history)
+    summary.expectations = findings + extraFindings
+    summary.violations = violations.map {
+      .init(
+        invariant: "\($0.invariant)", atNS: $0.at.nanoseconds, node: recording.processes[$0.process],
+        detail: $0.detail)
+    }
+    if stop == .stall {
+      summary.violations.append(
+        .init(
+          invariant: "stall", atNS: end.nanoseconds, node: nil,
+          detail: "too many events occurred at a single instant of virtual time"))
+    }
+    summary.tests = tests
+    summary.faults = recording.faults
+    summary.incidents = incidents
+    summary.group = group
+    summary.measures = figures.filter { $0.count > 0 }.map { figures in
+      var measure = Measure(
+        name: figures.measure.name, unit: figures.measure.unit.rawValue, count: UInt64(figures.count),
+        values: Statistic.allCases.map { $0.value(of: figures.values) })
+      // Omit a measurement error below 10 % of the value.
+      measure.resolution = figures.resolution.flatMap { $0 * 10 >= measure[.max] ? $0 : nil }
+      return measure
+    }
+    summary.marks = marks.filter { $0.count > 0 || MarkCount.isProperty($0.name) }
+    summary.readyNS = recording.readyAt == .zero ? nil : recording.readyAt.nanoseconds
+    if scenario.operationWindow != nil {
+      summary.service = ServiceSlice.over(recording, duration: recording.readyAt - .zero + scenario.duration)
+    }
+    summary.nondeterminismReason = nondeterminismReason
+    summary.approximations = approximations
+    summary.verification = recovery?.sentence
+    summary.pinnedChoices = scenario.choices.isEmpty ? nil : scenario.choices.count
+    summary.restarts = recovery?.restarts(names: recording.processes) ?? []
+    summary.replay = replay
+    return summary
+  }
+
+  /// Inconclusive findings that are not tied to any expectation of the scenario.
+  private var extraFindings: [Finding] {
+    let choices = ScenarioWriter.choices(scenario)
+    var found = recording.unreachedChoices.map {
+      Finding(name: "choices", outcome: .inconclusive, detail: "the pinned choice \(choices[$0]) was never made")
+    }
+    if stop == .budget {
+      found.append(
+        Finding(
+          name: "event_budget", outcome: .inconclusive,
+          detail: "the run was stopped at its limit of \(HumanFormat.count(events, "event"))"))
+    }
+    return found
+  }
+}
+
+// MARK: - Symptoms
+
+extension RunResult {
+  /// The number of allowed exits of one node from which they explain that the cluster did not recover.
+  private static let minExitsOfCrashLoop = 3
+
+  /// The symptoms of the failure, starting with the one that the verdict describes; empty if the run did not fail.
+  /// Further ones are independent anomalies of the history, or secondary symptoms from other checks.
+  package var symptoms: [Symptom] {
+    if violations.isEmpty, stop == .stall { return [Symptom("stall")] }
+    var checks = findings.filter { $0.outcome == .violated && ($0.name != "safety" || violations.isEmpty) }
+    // All liveness checks see the same outage.
+    let outage = checks.first(where: \.isAboutOutage)
+    checks.removeAll { $0.isAboutOutage && $0 != outage }
+    var symptoms = violations.first.map { [symptom(of: $0)] } ?? []
+    for check in checks {
+      let isSecondary = !symptoms.isEmpty
+      for var symptom in self.symptoms(of: check) where !symptoms.contains(where: { $0.id == symptom.id }) {
+        symptom.isSecondary = isSecondary
+        if isSecondary { symptom.detail = symptom.detail ?? "failed: \(check.name) violated: \(check.detail)" }
+        symptoms.append(symptom)
+      }
+    }
+    return symptoms
+  }
+
+  private func symptom(of violation: Violation) -> Symptom {
+    var symptom = Symptom(violation.invariant.description, violation.clues)
+    // The messages of a workload contain values and counts that change whenever an operation is removed.
+    guard proof == nil, startedFiles == nil else { return symptom }
+    symptom.variant = "\(violatorRole): \(violation.detail.withoutNumbers)"
+    return symptom
+  }
+
+  private func symptoms(of check: Finding) -> [Symptom] {
+    if check.name == "linearizable", !registerSymptoms.isEmpty { return registerSymptoms }
+    if check.isAboutLiveness, let exit = loopingExit { return [exit] }
+    var symptom = check.symptom ?? Symptom(check.name)
+    // A failure that also occurs without faults is a different bug.
+    let needsFaults = check.isAboutLiveness || ["available", "redundancy"].contains(check.name)
+    if needsFaults, recording.faults.allSatisfy(\.occurrences.isEmpty) { symptom.id += "-without-faults" }
+    return [symptom]
+  }
+
+  /// The symptom of each exit that did not end the run, because `Scenario.allowedExits` lists it.
+  package var allowedExits: [Symptom] {
+    (recovery?.exits ?? []).map { Symptom("process-runs", $0.clues) }
+      .filter { scenario.allowedExits.contains(where: $0.matches) }
+  }
+
+  private var loopingExit: Symptom? {
+    let counts = Dictionary(grouping: recovery?.exits ?? [], by: \.process).values.map(\.count)
+    return counts.max() ?? 0 >= Self.minExitsOfCrashLoop ? allowedExits.last : nil
+  }
+
+  /// The key by which campaigns group this run with similar ones; nil if the run passed.
+  package var groupID: String? {
+    guard verdict != .pass else { return nil }
+    if let symptom = symptoms.first { return symptom.id }
+    if let check = inconclusiveCheck { return Symptom("inconclusive", [.name(check.name)]).id }
+    // A fault that the disk budget has limited is ineffective too, but not because of the program.
+    let idleFault = recording.faults.first(where: \.wasIneffective)
+    let hadNoEffect = stop == .reached && idleFault?.effects[FaultRecord.Effect.disksSpared.rawValue] == 0
+    return hadNoEffect ? Symptom.faultWithoutEffect.id : Symptom("inconclusive").id
+  }
+
+  /// The check that says most about why the run is inconclusive.
+  private var inconclusiveCheck: Finding? {
+    let checks = findings.filter { $0.outcome == .inconclusive }
+    let outage = checks.first { [Finding.liveness, Finding.service].contains($0.name) }
+    // If the run ended early, only the last finding gives the reason.
+    return outage ?? (stop == .reached ? checks.first : checks.last)
+  }
+
+  /// The most informative reason why the run is inconclusive.
+  package var inconclusiveReason: String {
+    if let check = inconclusiveCheck { return "\(check.name): \(check.detail)" }
+    if stop != .reached { return "the run did not end" }
+    let hasSuccess = recording.history.contains { $0.kind == .outcome(.ok) }
+    return hasSuccess || recording.history.isEmpty
+      ? "a fault or a pinned choice had no effect" : "no operation succeeded"
+  }
+}
+
+extension Finding {
+  fileprivate var isAboutOutage: Bool { isAboutLiveness && name != "eventually" || name == "available" }
+}
+
+extension String {
+  /// The message with `#` in place of each number and hash: `n3 voted in term 12` becomes `n# voted in term #`.
+  var withoutNumbers: String {
+    split(separator: " ").map { word in
+      if word.count >= 8, word.allSatisfy(\.isHexDigit) { return "#" }
+      var shape = ""
+      for character in word {
+        // Decimal points and thousands separators are part of a number.
+        guard character.isNumber || shape.last == "#" && ".,".contains(character) else {
+          shape.append(character)
+          continue
+        }
+        if shape.last != "#" { shape += "#" }
+      }
+      return shape
+    }.joined(separator: " ")
+  }
+}
+
+// MARK: - Missing features
+
+extension RunResult {
+  /// Makes a violation inconclusive if a feature that Faultline does not provide may have caused it.
+  ///
+  /// The violation stands if the scenario has none without faults, because the services then work without the
+  /// feature.
+  mutating func excuseMissingFeatures(while shouldContinue: @escaping () -> Bool) throws(Interrupted) {
+    guard let settings = scenario.cluster.program.settings as? any IncompletelySupported, verdict == .violation
+    else { return }
+    let features = settings.missingFeatures(affecting: violations.first?.process)
+    guard !features.isEmpty else { return }
+    if let baseline = try scenario.baseline(seed: seed, while: shouldContinue),
+      !baseline.findings.contains(where: { $0.name == Finding.limit })
+    {
+      return
+    }
+    let failure = violations.first?.detail ?? findings.first { $0.outcome == .violated }?.detail ?? "the run failed"
+    let detail = "the cause may be that Faultline does not support \(features.joined(separator: "; ")): \(failure)"
+    let others = findings.filter { $0.outcome != .violated || $0.name == Finding.test }.map {
+      $0.outcome == .violated ? Finding(name: $0.name, outcome: .inconclusive, detail: $0.detail) : $0
+    }
+    findings = [Finding(name: Finding.limit, outcome: .inconclusive, detail: detail)] + others
+    violations = []
+  }
+}
+
+// MARK: - Diagnosis
+
+extension RunResult {
+  /// Returns this result annotated with the verified causes of its violation. The verdict and the digest do not
+  /// change. For real programs, verifying a cause takes extra runs, so only results shown to the user are
+  /// diagnosed.
+  ///
+  /// - Throws: `Interrupted` if `shouldContinue` returned false.
+  package func diagnosed(while shouldContinue: @escaping () -> Bool = { !Interruption.isRequested })
+    throws(Interrupted)
+    -> RunResult
+  {
+    guard verdict == .violation, let recovery, nondeterminismReason == nil else { return self }
+    var result = self
+    var search = LossSearch(self, while: shouldContinue)
+    result.losses = try search.cause()
+    var clauses = [result.cause].compactMap(\.self)
+    let first = findings.firstIndex { $0.outcome == .violated }
+    if violations.isEmpty, let first, findings[first].isAboutLiveness {
+      clauses += recovery.waits.prefix(Self.maxWaits)
+      let baseline = try scenario.baseline(seed: seed, while: shouldContinue)
+      clauses += baseline.map { NewErrors(in: self, comparedWith: $0).clauses } ?? []
+    }
+    guard !clauses.isEmpty, let index = first ?? findings.indices.first else { return result }
+    result.findings[index].detail += " (\(clauses.joined(separator: "; ")))"
+    return result
+  }
+
+  /// The data loss that caused the failure if `diagnosed` has found one, or else the calls that faults interrupted.
+  package var cause: String? { losses ?? interruptedCalls }
+
+  private static let maxWaits = 2
+}
+
+extension Finding {
+  var isAboutLiveness: Bool {
+    DefaultCheck(rawValue: name) != nil || ["recovers", "eventually"].contains(name)
+  }
+}
+
+/// Determines which lost data causes a failure, by repeating the run with less data lost.
+private struct LossSearch {
+  private static let maxRuns = 16
+  private static let maxNamedLosses = 3
+
+  /// Among the failing runs found so far, the one that lost the fewest unsynced changes.
+  private var best: RunResult
+  private let shouldContinue: () -> Bool
+  private var runs = 0
+
+  init(_ result: RunResult, while shouldContinue: @escaping () -> Bool) {
+    best = result
+    self.shouldContinue = shouldContinue
+  }
+
+  /// The last data loss in each file before the failure, most recent first.
+  private var losses: [(loss: LostChange, at: Instant)] {
+    let failure = best.failedAt ?? best.end
+    let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted {
+      $0.from > $1.from
+    }
+    let all = faults.flatMap { fault in
+      fault.losses.map { (loss: $0, at: fault.from) }
+    }
+    var seen: Set<LostChange.Subject> = []
+    return all.filter { seen.insert($0.loss.subject).inserted }
+  }
+
+  /// Describes the data losses that caused the run to fail. Returns nil if the run does not pass even when it is
+  /// repeated without data loss.
+  mutating func cause() throws(Interrupted) -> String? {
+    guard !losses.isEmpty, try run(losing: []).verdict == .pass else { return nil }
+    try minimize()
+    let needed = losses
+    guard let last = needed.first else { return nil }
+    let hidden = needed.count - Self.maxNamedLosses
+    let named = needed.prefix(Self.maxNamedLosses).map { "\($0.loss.subject.host): \($0.loss)" }
+    return "after the power loss at \(HumanFormat.moment(last.at.nanoseconds)), with the semantics of "
+      + "\(best.scenario.fileSystem.rawValue), "
+      + named.joined(separator: "; ")
+      + (hidden > 0 ? "; and \(hidden) more" : "") + "; the run passes if nothing is lost"
+  }
+
+  /// Finds a minimal set of lost disk changes that still causes the failure, using delta debugging (Zeller and
+  /// Hildebrandt, 2002).
+  private mutating func minimize() throws(Interrupted) {
+    var subjects = losses.map(\.loss.subject)
+    // An error often names the damaged file. Trying that file first saves most of the runs.
+    let error = best.violations.first?.detail ?? best.findings.first { $0.outcome == .violated }?.detail ?? ""
+    let words = Set(error.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) })
+    let suspects = subjects.filter { subject in
+      let fileName = subject.change.path.split { $0 == " " || $0 == "/" }.last
+      return fileName.map(words.contains) ?? false
+    }
+    if !suspects.isEmpty, suspects != subjects, case let result = try run(losing: suspects),
+      result.violatedCheck == best.violatedCheck
+    {
+      best = result
+      subjects = suspects
+    }
+    var size = subjects.count
+    while size > 1 {
+      size = (min(size, subjects.count) + 1) / 2
+      var start = 0
+      while start < subjects.count, runs < Self.maxRuns {
+        let rest = Array(subjects[..<start] + subjects.dropFirst(start + size))
+        if !rest.isEmpty, case let result = try run(losing: rest), result.violatedCheck == best.violatedCheck {
+          best = result
+          subjects = rest
+        } else {
+          start += size
+        }
+      }
+    }
+  }
+
+  private mutating func run(losing subjects: [LostChange.Subject]) throws(Interrupted) -> RunResult {
+    runs += 1
+    var run = Run(best.scenario.changed { $0.allowedLosses = Set(subjects) }, seed: best.seed, telemetry: .off)
+    run.requiredFaults = .none
+    return try run.perform(progress: { [shouldContinue] _ in shouldContinue() })
+  }
+}
+
+extension RunResult {
+  /// A key that identifies the failure. The key includes the node, because the same failure on another node would
+  /// be caused by a different data loss.
+  fileprivate var violatedCheck: String? {
+    violations.first.map { "\($0.invariant) \($0.process)" } ?? findings.first { $0.outcome == .violated }?.name
+  }
+}
+
+/// The error log lines that appear in a run but not in its fault-free baseline run. Numbers are ignored when
+/// comparing lines.
+private struct NewErrors {
+  private static let maxLines = 3
+  private static let maxLineLength = 200
+
+  let clauses: [String]
+
+  init(in run: RunResult, comparedWith baseline: RunResult) {
+    let known = Set(Self.errors(in: baseline).map { $0.text.withoutNumbers })
+    let groups = Dictionary(grouping: Self.errors(in: run)) { $0.text.withoutNumbers }
+    let new = groups.filter { !known.contains($0.key) }.values.sorted {
+      ($0[0].at, $0[0].text) < ($1[0].at, $1[0].text)
+    }
+    // An exception is often the cause, the most frequent error is the symptom, and the last one is closest to the
+    // hang.
+    let exception = new.firstIndex { $0[0].text.contains(/^[\w.$]*(Error|Exception)\b|^panic/) }
+    let frequent = new.indices.max { new[$0].count < new[$1].count }
+    var seen: Set<Int> = []
+    let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).filter {
+      seen.insert($0).inserted
+    }
+    clauses = chosen.prefix(Self.maxLines).enumerated().map { position, index in
+      let line = new[index][0]
+      let count = new[index].count
+      return (position == 0 ? "only with faults, " : "")
+        + "\(run.recording.processes[line.process]) wrote “\(line.text.prefix(Self.maxLineLength))”"
+        + (count > 1 ? " \(HumanFormat.count(UInt64(count), "time"))" : "")
+    }
+  }
+
+  private static func errors(in run: RunResult) -> [ProcessOutput.Line] {
+    // The verdict already includes the last client error, unless the client runs tests.
+    let runsTests = run.recording.history.first?.name == "test"
+    return run.recording.output.lines.filter { line in
+      guard !line.isNote, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
+      return line.looksLikeError
+    }
+  }
+}
+
+extension ProcessOutput.Line {
+  private static let errorKeywords = [
+    "err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn",
+  ]
+
+  package var looksLikeError: Bool {
+    let text = text.lowercased()
+    return Self.errorKeywords.contains { strstr(text, $0) != nil }
   }
 }

@@ -261,3 +261,306 @@ struct Agent {
     effects.append(.sync(WriteToken(calls), directory: true))
   }
 }
+
+// MARK: - Requests
+
+/// A request from the scenario's program to the agent on its host.
+struct WorkloadRequest: AdministratorCommand {
+  let renews: Bool
+
+  var summary: String { renews ? "renew its SVID for the workload" : "call a server for the workload" }
+  func fold(into digest: inout Digest) { digest.fold(renews ? 1 : 0) }
+}
+
+extension Agent {
+  /// The span of a renewal that the workload requested, which belongs to the workload's trace.
+  private static let requestedRenewal = SpanKey(.renewal, 1)
+
+  /// Returns the state of the workload's own identity.
+  func status(at now: UnixTime) -> IdentityStatus {
+    var status = IdentityStatus()
+    status.successfulCalls = successfulCalls
+    status.isRevoked = isRevoked
+    status.age = 1
+    guard let svid = persisted.workload?.svid else { return status }
+    if statement?.revoked.contains(svid.serial) == true { status.isRevoked = true }
+    let issuedAt = svid.validity.notBefore + deployment.settings.backdate.wholeSeconds
+    let age = Double(now - issuedAt) / Double(max(1, svid.validity.notAfter + 1 - issuedAt))
+    status.age = min(max(age, 0), 1)
+    return status
+  }
+
+  mutating func take(_ request: WorkloadRequest, _ context: inout StepContext, _ effects: inout Effects<Spire>) {
+    backoffUntil = .zero
+    syncAt = .zero
+    guard request.renews else { return }
+    persisted.workload?.renewAt = 0
+    if status(at: context.wall.unixTime).isRevoked { beginAttestation(&context) }
+    if context.telemetry { effects.report(.start(Self.requestedRenewal, parent: .incoming)) }
+  }
+
+  func endRequestedRenewal(_ status: SpanStatus, _ context: StepContext, _ effects: inout Effects<Spire>) {
+    if context.telemetry { effects.report(.end(Self.requestedRenewal, status)) }
+  }
+}
+
+// MARK: - Peers
+
+/// The credentials that a sender presents to a receiver.
+struct Presentation: Hashable {
+  var svid: SymbolicSVID?
+  var staple: RevocationStatement?
+  /// Whether the sender can prove that it has the SVID's private key.
+  var hasKey = true
+}
+
+enum PeerRejection: Hashable {
+  case noSVID, noKey, quarantined
+  case violates(VerificationError.Rule)
+
+  private static let ruleLabels = VerificationError.Rule.allCases.map {
+    (rule: $0, label: StaticText(keeping: $0.rawValue))
+  }
+
+  var label: StaticText {
+    switch self {
+    case .noSVID: "no_svid"
+    case .noKey: "no_key"
+    case .quarantined: "quarantined"
+    case .violates(let rule): Self.ruleLabels.first { $0.rule == rule }?.label ?? ""
+    }
+  }
+
+  /// True if the rejection can only be caused by an attack, not by an outage or clock skew.
+  var isAttack: Bool { self == .noKey || self == .violates(.signature) || self == .violates(.unexpectedID) }
+}
+
+/// A receiver's authentication decision about a peer. The receiver's agent is notified if the peer is rejected or
+/// its revocation status must be fetched.
+struct PeerDecision: AdministratorCommand {
+  let peer: NodeID
+  let svid: SymbolicSVID?
+  var rejection: PeerRejection?
+  var needsStatus = false
+  /// The CRL or OCSP response that the decision was based on.
+  var statement: RevocationStatement?
+  /// The period during which the authentication decision remains valid, measured on the receiver's wall clock.
+  var validDuring = UnixTime.min..<UnixTime.max
+
+  var summary: String {
+    (rejection.map { "refuse (\($0.label))" } ?? "check") + (svid.map { " SVID \($0.serial)" } ?? " a peer")
+  }
+  func fold(into digest: inout Digest) { digest.fold(bytes: Array("\(peer.index) \(summary)".utf8)) }
+
+  /// Records that the decision may change at each of `times`, by narrowing `validDuring` to the interval between
+  /// the nearest such times before and after `now`.
+  fileprivate mutating func mayChange(at times: [UnixTime], now: UnixTime) {
+    for time in times {
+      validDuring = validDuring.clamped(to: time <= now ? time..<UnixTime.max : UnixTime.min..<time)
+    }
+  }
+}
+
+extension Agent {
+  private var revocation: IdentitySettings.Revocation { deployment.settings.revocation }
+
+  var presentation: Presentation {
+    Presentation(svid: persisted.workload?.svid, staple: revocation.method == .stapled ? statement : nil)
+  }
+
+  func evaluate(_ presented: Presentation, of peer: NodeID, _ verifier: any SVIDVerifier, at now: UnixTime)
+    -> PeerDecision
+  {
+    var decision = PeerDecision(peer: peer, svid: presented.svid)
+    if let end = healing?.quarantined[peer] {
+      decision.mayChange(at: [end], now: now)
+      if now < end { decision.rejection = .quarantined }
+    }
+    guard decision.rejection == nil, let svid = presented.svid, presented.hasKey else {
+      decision.rejection = decision.rejection ?? (presented.svid == nil ? .noSVID : .noKey)
+      return decision
+    }
+    let known =
+      switch revocation.method {
+      case .crl: statement
+      case .ocsp: responses[svid.serial]
+      case .stapled: presented.staple
+      }
+    decision.statement = known
+    let rule = verifier.violatedRule(
+      of: svid, expecting: peer.rawValue, roots: persisted.roots, known, revocation.mode, at: now)
+    decision.rejection = rule.map { .violates($0) }
+    for validity in [svid.validity, svid.root.validity] {
+      decision.mayChange(at: [validity.notBefore, validity.notAfter + 1], now: now)
+    }
+    if let known {
+      decision.mayChange(
+        at: [known.validity.notBefore - Validity.statementTolerance, known.validity.notAfter + 1], now: now)
+    }
+    if revocation.mode != .off, revocation.method == .ocsp, rule == nil || rule == .revocationUnknown {
+      let due = known?.refreshAt ?? now
+      decision.needsStatus = now >= due
+      decision.mayChange(at: [decision.needsStatus ? now + revocation.interval.wholeSeconds : due], now: now)
+    }
+    return decision
+  }
+
+  mutating func take(_ decision: PeerDecision, _ context: StepContext, _ effects: inout Effects<Spire>) {
+    if decision.needsStatus { fetchStatement(about: decision.svid?.serial, &effects) }
+    guard let rejection = decision.rejection else { return }
+    if context.telemetry { effects.report(.add(SeriesKey(.peersRefused, rejection.label))) }
+    if rejection.isAttack { healing?.suspect(decision, at: context.monotonic) }
+  }
+
+  // MARK: Revocation
+
+  /// Requests a new CRL or stapled OCSP response if the current one is due for a refresh, and schedules the next
+  /// check.
+  func refreshStatement(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
+    guard revocation.mode != .off, revocation.method != .ocsp else { return }
+    effects.append(.setTimer(Self.statementTimer, after: revocation.interval))
+    guard context.wall.unixTime >= statement?.refreshAt ?? 0 else { return }
+    if revocation.method == .crl {
+      fetchStatement(about: nil, &effects)
+    } else if let serial = persisted.workload?.svid.serial {
+      fetchStatement(about: serial, &effects)
+    }
+  }
+
+  private func fetchStatement(about serial: UInt64?, _ effects: inout Effects<Spire>) {
+    for responder in deployment.responders { effects.send(.fetch(serial: serial), to: Endpoint(responder)) }
+  }
+
+  mutating func take(_ new: RevocationStatement, at now: UnixTime) {
+    if revocation.method == .ocsp, let serial = new.serial {
+      guard new.replaces(responses[serial]) else { return }
+      responses = responses.filter { now <= $0.value.validity.notAfter || !$0.value.revoked.isEmpty }
+      responses[serial] = new
+    } else {
+      // A revoked node does not staple the response that reports its revocation.
+      let isUseful = new.serial == nil || new.serial == persisted.workload?.svid.serial && new.revoked.isEmpty
+      guard isUseful, new.replaces(statement) else { return }
+      statement = new
+    }
+    if revocation.method == .stapled { versions.presented += 1 } else { versions.trusted += 1 }
+  }
+}
+
+// MARK: - Healing
+
+extension Agent {
+  /// The state of the agent's self-healing (MAPE-K) control loop, including the remediations in progress.
+  struct Healing {
+    fileprivate typealias Action = (ticket: Ticket, attempt: Int, remediation: Remediation, stolen: SymbolicSVID?)
+
+    fileprivate var loop: StandardLoop
+    fileprivate var loopEffects = Outbox<LoopEffect>()
+    /// The remediations that are waiting for a server call to succeed.
+    fileprivate var actions: [Action] = []
+    /// For each suspected attacker, the most recent authentication decision that indicated an attack.
+    fileprivate var suspects: [NodeID: PeerDecision] = [:]
+    /// The end time of each peer's quarantine.
+    fileprivate(set) var quarantined: [NodeID: UnixTime] = [:]
+    /// The remediations that the agent started while handling its most recent input.
+    fileprivate(set) var startedRemediations: [Remediation] = []
+
+    init(loop: StandardLoop) { self.loop = loop }
+
+    /// The next stolen SVID to report to the servers.
+    var stolenSVID: SymbolicSVID? { actions.first { $0.stolen != nil }?.stolen }
+
+    mutating func wake(at now: Instant) { loop.wake(at: now, LoopContext(), &loopEffects) }
+
+    mutating func suspect(_ decision: PeerDecision, at now: Instant) {
+      suspects[decision.peer] = decision
+      observe(Series(.trust, decision.peer), isGood: false, at: now)
+    }
+
+    mutating func succeeded(_ call: Call, at now: Instant) {
+      func isDone(_ action: Action) -> Bool {
+        switch call.kind {
+        case .issue: action.remediation == .renew
+        case .attest, .prove: action.remediation == .reattest
+        case .report: action.stolen?.serial == call.value
+        default: false
+        }
+      }
+      for action in actions where isDone(action) { complete(action, .done, at: now) }
+      actions.removeAll(where: isDone)
+    }
+
+    fileprivate mutating func complete(_ action: Action, _ outcome: ActionOutcome, at now: Instant) {
+      loop.completed(action.ticket, attempt: action.attempt, outcome, at: now, &loopEffects)
+      loop.cycle(at: now, LoopContext(), &loopEffects)
+    }
+
+    fileprivate mutating func observe(_ series: Series, isGood: Bool, at now: Instant) {
+      guard loop.analyzer.isSymptom(series) == isGood else { return }
+      if isGood { loop.forget(series) } else { loop.observe(Sample(series, 0, at: now)) }
+      loop.cycle(at: now, LoopContext(), &loopEffects)
+    }
+  }
+
+  /// Reports the agent's SVID expiry and attestation status to its control loop, and executes the loop's commands.
+  mutating func heal(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
+    guard deployment.settings.hasLoop else { return }
+    // Warn halfway between the latest renewal time and the expiry.
+    let warningFraction = (1 + deployment.settings.renewal.fraction.double) / 2
+    let warning = persisted.workload.map {
+      $0.svid.validity.notBefore + Int64(Double($0.svid.validity.lifetime) * warningFraction)
+    }
+    let isAttested = !isRevoked
+    healing?.startedRemediations = []
+    healing?.observe(Series(.validity, id), isGood: context.wall.unixTime < warning ?? .max, at: context.monotonic)
+    healing?.observe(Series(.attestation, id), isGood: isAttested, at: context.monotonic)
+    while let loopEffect = healing?.loopEffects.popFirst() {
+      switch loopEffect {
+      case .perform(let ticket, let remediation, let subject, let attempt):
+        perform((ticket, attempt, remediation, nil), subject, &context)
+      case .abandon(let ticket): healing?.actions.removeAll { $0.ticket == ticket }
+      case .setTimer(let after): effects.append(.setTimer(Self.loopTimer, after: after))
+      case .report(let report): if context.telemetry { trace(report, &effects) }
+      case .revoke, .ask, .consult: break
+      }
+    }
+  }
+
+  private mutating func perform(_ action: Healing.Action, _ subject: NodeID, _ context: inout StepContext) {
+    var action = action
+    switch action.remediation {
+    case .renew: persisted.workload?.renewAt = 0
+    case .reattest: beginAttestation(&context)
+    case .revoke:
+      // Anyone can copy or forge a certificate. Only proof of key possession shows that its owner is compromised.
+      guard let decision = healing?.suspects[subject], decision.rejection == .violates(.unexpectedID) else {
+        healing?.complete(action, .refused, at: context.monotonic)
+        return
+      }
+      action.stolen = decision.svid
+    default:
+      healing?.quarantined[subject] = context.wall.unixTime + deployment.settings.quarantine.wholeSeconds
+      versions.trusted += 1
+      healing?.observe(Series(.trust, subject), isGood: true, at: context.monotonic)
+      healing?.complete(action, .done, at: context.monotonic)
+    }
+    healing?.startedRemediations.append(action.remediation)
+    guard action.remediation != .quarantine else { return }
+    healing?.actions.append(action)
+    backoffUntil = .zero
+  }
+
+  private func trace(_ report: Report, _ effects: inout Effects<Spire>) {
+    func span(_ id: Incident.ID, _ subject: NodeID) -> SpanKey {
+      SpanKey(.identityIncident, UInt64(id.rawValue), subject.rawValue)
+    }
+    switch report {
+    case .diagnosed(let id, let cause, let subject):
+      effects.report(.start(span(id, subject)))
+      effects.report(.annotate(span(id, subject), "incident.cause", .text(cause.label)))
+    case .began(_, let remediation, _, _):
+      effects.report(.add(SeriesKey(.identityRemediations, remediation.label)))
+    case .closed(let id, _, let subject, _): effects.report(.end(span(id, subject), .ok))
+    default: break
+    }
+  }
+}

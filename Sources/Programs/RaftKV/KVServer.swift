@@ -377,3 +377,203 @@ extension KVServer {
     }
   }
 }
+
+// MARK: - Reads
+
+/// Serves reads that bypass the Raft log.
+extension KVServer {
+  mutating func read(
+    _ request: KVRequest, _ mode: ReadMode, from client: Endpoint, _ context: StepContext,
+    _ effects: inout Effects<RaftKV>
+  ) {
+    let read = KVReads.Read(
+      client: client, request: request.request, attempt: request.attempt, key: request.operation.key)
+    if trace.isTraced { effects.report(.start(read.span, parent: .incoming)) }
+    switch mode {
+    case .stale: return respond(read, &effects)
+    case .session:
+      if applied >= request.seen { return respond(read, &effects) }
+      guard reads.count < settings.rules.limits.reads else { return reject(read, overloaded: true, &effects) }
+      return reads.wait(read, for: request.seen)
+    case .local:
+      return raft.role == .leader ? respond(read, &effects) : reject(read, overloaded: false, &effects)
+    case .lease where raft.holdsLease(at: context.monotonic): return respond(read, &effects)
+    case .lease, .readIndex, .log:
+      if mode == .lease, raft.role == .leader { lapsedLeases += 1 }
+      guard raft.role == .leader else { return reject(read, overloaded: false, &effects) }
+    case .follower: break
+    }
+    switch raft.read() {
+    case .waiting(let ticket): reads.wait(read, ticket: ticket)
+    case .notLeader: reject(read, overloaded: false, &effects)
+    case .overloaded: reject(read, overloaded: true, &effects)
+    }
+  }
+
+  mutating func serveReads(_ effects: inout Effects<RaftKV>) {
+    while let read = reads.next(applied: applied) { respond(read, &effects) }
+  }
+
+  mutating func rejectReads(upTo ticket: ReadTicket, _ effects: inout Effects<RaftKV>) {
+    for read in reads.giveUp(upTo: ticket) { reject(read, overloaded: false, &effects) }
+  }
+
+  private func respond(_ read: KVReads.Read, _ effects: inout Effects<RaftKV>) {
+    let outcome = KVOutcome(.value(store[read.key]), index: applied)
+    respond(read.request, read.attempt, .outcome(outcome), to: read.client, &effects)
+    guard trace.isTraced else { return }
+    effects.report(.annotate(read.span, "raft.term", .integer(Int64(clamping: raft.state.term))))
+    effects.report(.annotate(read.span, "raft.applied_index", .integer(Int64(clamping: applied))))
+    effects.report(.end(read.span, .ok))
+  }
+
+  private func reject(_ read: KVReads.Read, overloaded: Bool, _ effects: inout Effects<RaftKV>) {
+    let reply: KVResponse.Answer = overloaded ? .outcome(KVOutcome(.overloaded)) : .refused(leader: raft.leader)
+    respond(read.request, read.attempt, reply, to: read.client, &effects)
+    if trace.isTraced { effects.report(.end(read.span, .error(overloaded ? "overloaded" : "not the leader"))) }
+  }
+}
+
+/// Reads that wait for the leader to confirm them, or for entries to be applied.
+struct KVReads: Sendable {
+  struct Read: Sendable {
+    let client: Endpoint
+    let request: RequestID
+    let attempt: UInt32
+    let key: KVKey
+
+    var span: SpanKey { SpanKey(.read, request.rawValue, attempt) }
+  }
+
+  /// Reads waiting for the leader's confirmation, ordered by ticket.
+  private var unconfirmed: ContiguousArray<(ticket: ReadTicket, read: Read)> = []
+  /// Confirmed reads, ordered by the index that must be applied before they are served.
+  private var confirmed: ContiguousArray<(index: LogIndex, read: Read)> = []
+
+  var count: Int { unconfirmed.count + confirmed.count }
+
+  mutating func wait(_ read: Read, ticket: ReadTicket) { unconfirmed.append((ticket, read)) }
+
+  mutating func wait(_ read: Read, for index: LogIndex) {
+    let slot = confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
+    confirmed.insert((index, read), at: slot)
+  }
+
+  mutating func confirm(upTo ticket: ReadTicket, at index: LogIndex) {
+    let done = unconfirmed.prefix { $0.ticket <= ticket }.count
+    for position in 0..<done { wait(unconfirmed[position].read, for: index) }
+    unconfirmed.removeFirst(done)
+  }
+
+  /// Removes and returns the next read that can be served from the entries up to `applied`; nil if there is none.
+  mutating func next(applied: LogIndex) -> Read? {
+    guard let first = confirmed.first, first.index <= applied else { return nil }
+    return confirmed.removeFirst().read
+  }
+
+  mutating func giveUp(upTo ticket: ReadTicket) -> [Read] {
+    let done = unconfirmed.prefix { $0.ticket <= ticket }.map(\.read)
+    unconfirmed.removeFirst(done.count)
+    return done
+  }
+}
+
+// MARK: - Commands
+
+/// Runs the commands of an administrator or of the control loop.
+extension KVServer {
+  /// Queues an admin command. Does nothing if this server is not the leader or the queue is full.
+  mutating func enqueue(_ command: AdminCommand) {
+    guard raft.role == .leader, commands.count < 64 else { return }
+    switch command {
+    case .membership(let adding, let learning, let removing, let turning):
+      // `turning` refers to the configuration that is active now, not to the one that will be active when the command
+      // begins.
+      let leaving = turning.filter(raft.configuration.isVoter)
+      commands.append(
+        .membership(
+          adding: adding + turning.filter { !leaving.contains($0) }, learning: learning,
+          removing: removing + leaving,
+          turning: []))
+    // Queue this first, because the change that it cancels blocks all other commands.
+    case .abandon: commands.insert(command, at: 0)
+    case .transferLeadership: commands.append(command)
+    }
+  }
+
+  /// Runs the queued admin commands in order, each as soon as it can start. Drops them if the server lost
+  /// leadership.
+  mutating func runAdminCommands(at now: Instant, _ effects: inout Effects<RaftKV>) {
+    guard raft.role == .leader else { return commands.removeAll() }
+    while let command = commands.first, start(command, at: now, &effects) { commands.removeFirst() }
+  }
+
+  /// Starts a command. Returns false if it cannot start yet. A command that can never be carried out is dropped.
+  mutating func start(
+    _ command: AdminCommand, under span: SpanKey? = nil, at now: Instant, _ effects: inout Effects<RaftKV>
+  ) -> Bool {
+    do {
+      switch command {
+      case .membership(let adding, let learning, let removing, _):
+        // Wait until enough voters can decode the new configuration.
+        guard majoritySupportsMembership else { return false }
+        try raft.change(.become(adding: adding, learning: learning, removing: removing), &host.actions)
+      case .abandon: try raft.change(.abandon, &host.actions)
+      case .transferLeadership(let to):
+        try raft.transferLeadership(to: to.count == 1 ? to[0] : nil, at: now, &host.actions)
+      }
+      if trace.isOn { traceCommand(command, under: span, &effects) }
+      return true
+    } catch {
+      return ![.tooEarly, .underWay].contains(error as? MembershipRefusal)
+    }
+  }
+
+  /// Whether a majority of the voters is known to use a wire version that supports membership changes.
+  private var majoritySupportsMembership: Bool {
+    let voters = raft.configuration.voters
+    let supportingVoters = voters.count { voter in
+      (voter == raft.id ? versions.own : versions.header(to: voter).version).hasMembership
+    }
+    return supportingVoters >= Quorum.majority(of: voters.count)
+  }
+}
+
+// MARK: - Telemetry
+
+extension KVServer {
+  /// Updates the spans when an admin command starts. `parent` is the remediation that gave the command, if any.
+  mutating func traceCommand(_ command: AdminCommand, under parent: SpanKey?, _ effects: inout Effects<RaftKV>) {
+    switch command {
+    case .membership: trace.beganChange(under: parent, &effects.telemetry)
+    case .abandon: trace.abandonedChange(&effects.telemetry)
+    case .transferLeadership: trace.beganTransfer(raft, under: parent, &effects.telemetry)
+    }
+  }
+}
+
+extension RaftKV {
+  public func measure(_ gauges: inout Gauges, at now: Instant) {
+    guard let server else { return }
+    let raft = server.raft
+    let isMember = server.healing?.value.isMember(raft) ?? raft.configuration.members.contains(raft.id)
+    server.trace.measure(raft, isMember: isMember, &gauges, at: now)
+    if let healing = server.healing {
+      gauges.set(.mapekIncidentsOpen, to: healing.value.healer.loop.incidents.count)
+    }
+    gauges.set(.raftProposalsPending, to: server.waiting.count)
+    gauges.set(.storeSize, to: server.store.size)
+    gauges.set(.storeLimit, to: raft.rules.limits.snapshotBytes)
+  }
+}
+
+extension Effects<RaftKV> {
+  /// Ends a proposal's span, after its entry was applied or another entry was committed at its index.
+  mutating func endProposal(_ span: SpanKey, isCommitted: Bool, after duration: Nanoseconds) {
+    report(.end(span, isCommitted ? .ok : .error("superseded")))
+    guard isCommitted else { return report(.add(SeriesKey(.raftProposalsFailed, "superseded"))) }
+    report(.start(SpanKey(.apply, span.number), parent: .key(span)))
+    report(.end(SpanKey(.apply, span.number), .ok))
+    report(.observe(SeriesKey(.raftReplicationDuration), duration, exemplar: span))
+  }
+}

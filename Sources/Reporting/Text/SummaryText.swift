@@ -260,3 +260,296 @@ extension String {
   /// The text with every space replaced by U+00A0, so that it is not wrapped.
   var withoutBreaks: String { String(map { $0 == " " ? "\u{A0}" : $0 }) }
 }
+
+// MARK: - Service
+
+extension TerminalReport {
+  /// Writes a sparkline of the success rate over time, with the fault intervals below it:
+  /// ```
+  /// availability  ██████████▁▁▁▃█████████████  98.4 %
+  ///                         ╰──╯
+  ///               0 s                    40 s
+  /// ```
+  /// A full bar means that all operations in that interval succeeded; a gap means that there were none.
+  mutating func service(_ summary: RunSummary) {
+    guard summary.operations.invoked > 0 else { return }
+    terminal.gap()
+    let ended = summary.operations.ok + summary.operations.fail + summary.operations.info
+    let share = HumanFormat.share(summary.operations.ok, of: ended)
+    let tone: Tone = summary.operations.ok == ended ? .good : .plain
+    let label = narrow ? 4 : column
+    let room = terminal.width - label - TerminalText.columns(share) - 2
+    guard !summary.service.isEmpty, summary.virtualNS > 0, room >= 8 else {
+      labeled("availability", [StyledText(share, tone)])
+      return
+    }
+    let cells = min(room, 60, summary.service.count)
+    let lead = TerminalText.left("availability", column - 2)
+    if narrow { terminal.line([StyledText("availability", .faint)]) }
+    terminal.verbatim(
+      [narrow ? StyledText("  ") : StyledText(lead, .faint)] + bars(summary.service, cells: cells)
+        + [StyledText("  "), StyledText(share, tone)])
+    let faults = windows(summary, cells: cells)
+    if let last = faults.lastIndex(where: { $0 != " " }) {
+      terminal.verbatim([StyledText(String(faults[...last]), .accent)], indent: label)
+    }
+    let end = HumanFormat.moment(summary.virtualNS)
+    let start = "0\u{A0}s"
+    let between = cells - TerminalText.columns(start) - TerminalText.columns(end)
+    guard between > 0 else { return }
+    terminal.verbatim([StyledText(start + TerminalText.spaces(between) + end, .faint)], indent: label)
+  }
+
+  private func bars(_ slices: [ServiceSlice], cells: Int) -> [StyledText] {
+    let levels = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"]
+    return (0..<cells).map { cell in
+      let part = slices[(cell * slices.count / cells)..<((cell + 1) * slices.count / cells)]
+      let invoked = part.reduce(0) { $0 + $1.invoked }
+      let ok = part.reduce(0) { $0 + $1.ok }
+      if invoked == 0 { return StyledText(" ") }
+      if ok >= invoked { return StyledText("█", .good) }
+      let level = levels[min(Int(Double(ok) / Double(invoked) * 7), 6)]
+      return StyledText(level, ok * 2 < invoked ? .bad : .warning)
+    }
+  }
+
+  /// Returns a timeline row that marks each fault interval with `╰──╯`, or with `╵` if it fits in one character.
+  private func windows(_ summary: RunSummary, cells: Int) -> [Character] {
+    func cell(_ nanoseconds: Int64) -> Int {
+      min(max(Int(Double(nanoseconds) / Double(summary.virtualNS) * Double(cells)), 0), cells - 1)
+    }
+    var row = [Character](repeating: " ", count: cells)
+    for occurrence in summary.faults.flatMap(\.occurrences) {
+      let from = cell(occurrence.from.nanoseconds)
+      let to = cell((occurrence.until?.nanoseconds ?? summary.virtualNS) - 1)
+      guard from < to else {
+        if row[from] == " " { row[from] = "╵" }
+        continue
+      }
+      for index in from...to { row[index] = "─" }
+      row[from] = "╰"
+      row[to] = occurrence.until == nil ? "─" : "╯"
+    }
+    return row
+  }
+}
+
+// MARK: - Incidents
+
+extension TerminalReport {
+  /// The maximum number of incidents that are shown. `summary.json` has all of them.
+  private static let maxIncidents = 12
+
+  mutating func incidents(_ summary: RunSummary) {
+    guard !summary.incidents.isEmpty else { return }
+    terminal.gap()
+    for incident in summary.incidents.prefix(Self.maxIncidents) {
+      let whose = incident.subject == incident.node ? "" : " of \(incident.subject)"
+      let what = "\(incident.cause.inWords)\(whose)"
+      var story = incident.actions.map { action in
+        action.remediation + (action.isOpen ? " in progress" : action.outcome == "done" ? "" : " \(action.outcome)")
+      }
+      if let reason = incident.alerted { story.append("alerted \(reason)") }
+      let length = HumanFormat.duration((incident.endNS ?? incident.atNS) - incident.atNS)
+      story.append(incident.isOpen ? incident.end : "\(incident.end) after \(length)")
+      terminal.line(
+        [
+          StyledText("✚ ", incident.isTrue ? .plain : .warning),
+          StyledText("\(incident.node)\u{A0}at\u{A0}\(HumanFormat.duration(incident.atNS)) ", .faint),
+          StyledText(what, .strong), StyledText(incident.diagnosedBy.map { " (\($0))" } ?? ""),
+          StyledText(incident.isTrue ? " — " : ", which no fault explains — "),
+          StyledText(story.joined(separator: ", ")),
+        ], hanging: 4)
+    }
+    let rest = summary.incidents.count - Self.maxIncidents
+    if rest > 0 { terminal.line([StyledText("and \(rest) more, in summary.json", .faint)], indent: 4) }
+    // The alerts of the incidents above are already shown.
+    let shown = summary.incidents.prefix(Self.maxIncidents).contains { $0.alerted != nil }
+    for (what, notices) in [
+      ("refused", summary.group?.refusals ?? []), ("alert:", shown ? [] : summary.group?.alerts ?? []),
+    ] {
+      let first = notices.prefix(Self.maxIncidents / 3)
+      for notice in first {
+        terminal.line(
+          [
+            StyledText("! ", .warning),
+            StyledText("\(notice.node)\u{A0}at\u{A0}\(HumanFormat.duration(notice.atNS)) ", .faint),
+            StyledText("\(what) \(notice.name.inWords) of \(notice.subject)", .strong),
+            StyledText(" — \(notice.reason)"),
+          ], hanging: 4)
+      }
+      guard notices.count > first.count else { continue }
+      terminal.line([StyledText("and \(notices.count - first.count) more, in summary.json", .faint)], indent: 4)
+    }
+  }
+}
+
+// MARK: - Sweeps
+
+extension SummaryText {
+  /// Formats the results of several runs for the terminal.
+  ///
+  /// If all runs share a scenario, the text starts with each measure's range. It then lists up to `listed` runs
+  /// that did not pass, with their replay commands, and ends with the verdict counts. Failures come last because
+  /// logs are read from the end.
+  ///
+  /// - Parameter inconclusiveReasons: gaps in what the runs tested. Any entry makes the result inconclusive at best.
+  package static func sweepText(
+    _ summaries: [RunSummary], inconclusiveReasons: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
+  ) -> String {
+    var page = TerminalReport(style: style, width: width)
+    let scenarios = scenarios(summaries)
+    let hasTests = summaries.contains { !$0.tests.isEmpty }
+    if scenarios.count == 1, !hasTests { page.sweepMeasures(summaries, title: scenarios[0].name) }
+    for scenario in scenarios { page.tests(of: scenario.runs) }
+    page.failures(summaries, inconclusiveReasons, listed: listed)
+    page.sweepVerdict(summaries, scenarios, isInconclusive: !inconclusiveReasons.isEmpty)
+    return page.terminal.text
+  }
+
+  /// Formats the runs that did not pass, and any reasons why the overall result is inconclusive. Returns an empty
+  /// string if there is nothing to report.
+  package static func failuresText(
+    _ summaries: [RunSummary], inconclusiveReasons: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
+  ) -> String {
+    var page = TerminalReport(style: style, width: width)
+    page.failures(summaries, inconclusiveReasons, listed: listed)
+    return page.terminal.text
+  }
+
+  /// Formats the result of a scenario's runs on one line, such as `✓ leader-crash passed (6 checks)`.
+  package static func scenarioText(_ summaries: [RunSummary], style: TerminalStyle, width: Int) -> String {
+    guard let first = summaries.first else { return "" }
+    var page = TerminalReport(style: style, width: width)
+    let worst = TerminalReport.worst(of: summaries)
+    let passed = summaries.count == 1 && worst == .pass
+    let sentence = passed ? first.sentence : TerminalReport.sentence(summaries)
+    let name = TerminalText.cut(first.scenario, to: page.terminal.width / 2)
+    let room = page.terminal.width - TerminalText.columns(name) - 5
+    page.terminal.verbatim([
+      worst.mark, StyledText(" "), StyledText(name, .strong), StyledText(" "),
+      StyledText(TerminalText.cut(sentence, to: room), worst.textTone),
+    ])
+    return page.terminal.text
+  }
+
+  /// Groups runs by scenario, in order of first occurrence. Scenarios with the same name in different files form
+  /// separate groups.
+  static func scenarios(_ summaries: [RunSummary]) -> [(name: String, runs: [RunSummary])] {
+    summaries.grouped { [$0.scenario, $0.file ?? ""] }.map { ($0.key[0], $0.elements) }
+  }
+}
+
+extension TerminalReport {
+  static func worst(of summaries: [RunSummary]) -> Verdict { summaries.map(\.verdict).min() ?? .inconclusive }
+
+  /// Describes the worst verdict among a scenario's runs, such as `failed in 4 of 200 runs`.
+  static func sentence(_ summaries: [RunSummary]) -> String {
+    let worst = worst(of: summaries)
+    let number = summaries.count { $0.verdict == worst }
+    let all = summaries.count
+    let runs = HumanFormat.count(UInt64(all), "run")
+    let of =
+      all == 1 ? "" : all > number ? " in \(HumanFormat.count(UInt64(number))) of \(runs)" : " in all \(runs)"
+    return switch worst {
+    case .pass: all == 1 ? "passed" : "passed all \(runs)"
+    case .inconclusive: "was inconclusive\(of)"
+    case .nondeterminism: "gave different digests for the same run\(of)"
+    case .violation, .crashed, .outOfMemory, .hung: "failed\(of)"
+    }
+  }
+
+  mutating func sweepVerdict(
+    _ summaries: [RunSummary], _ scenarios: [(name: String, runs: [RunSummary])], isInconclusive: Bool
+  ) {
+    terminal.gap()
+    guard !summaries.isEmpty else {
+      terminal.line([StyledText("? ", .warning), StyledText("The sweep executed no runs.")], hanging: 4)
+      return
+    }
+    if summaries.count > scenarios.count {
+      let verdicts = summaries.reduce(into: [Verdict: Int]()) { $0[$1.verdict, default: 0] += 1 }
+      labeled("runs", verdicts.pieces)
+    }
+    let virtual = summaries.reduce(0) { $0 &+ $1.virtualNS }
+    let events = summaries.reduce(0) { $0 &+ $1.events }
+    labeled(
+      "simulated", [StyledText("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(events, "event"))")])
+    terminal.gap()
+    let worst = Self.worst(of: summaries)
+    let verdict = worst == .pass && isInconclusive ? .inconclusive : worst
+    let inconclusiveReason = verdict == worst ? "" : ", but the result is inconclusive: see above"
+    let isAlone = scenarios.count == 1
+    let sentence = isAlone ? Self.sentence(summaries) : Self.sentence(scenarios.map(\.runs))
+    item(
+      verdict.mark, isAlone ? scenarios[0].name : "",
+      [StyledText(" \(sentence)\(inconclusiveReason).", verdict.textTone)])
+  }
+
+  /// Summarizes the verdicts per scenario rather than per run, such as `1 of 3 scenarios failed`.
+  private static func sentence(_ scenarios: [[RunSummary]]) -> String {
+    let verdicts = scenarios.map(worst)
+    let failed = verdicts.count(where: \.isFailure)
+    let inconclusiveCount = verdicts.count { $0 == .inconclusive }
+    let all = HumanFormat.count(UInt64(scenarios.count), "scenario")
+    guard failed + inconclusiveCount > 0 else { return "All \(all) passed" }
+    guard failed > 0 else { return "\(HumanFormat.count(UInt64(inconclusiveCount))) of \(all) ended inconclusive" }
+    let others =
+      inconclusiveCount == 0 ? "" : ", and \(HumanFormat.count(UInt64(inconclusiveCount))) ended inconclusive"
+    return "\(HumanFormat.count(UInt64(failed))) of \(all) failed\(others)"
+  }
+
+  /// Lists the runs that did not pass with the commands that reproduce them, the worst verdicts first.
+  mutating func failures(_ summaries: [RunSummary], _ inconclusiveReasons: [String], listed: Int) {
+    let failing = Verdict.allCases.dropLast().flatMap { verdict in summaries.filter { $0.verdict == verdict } }
+    guard !failing.isEmpty || !inconclusiveReasons.isEmpty else { return }
+    terminal.gap()
+    for inconclusiveReason in inconclusiveReasons {
+      terminal.line([StyledText("? ", .warning), StyledText("\(inconclusiveReason).")], hanging: 4)
+    }
+    for summary in failing.prefix(listed) {
+      item(
+        summary.verdict.mark, "\(summary.scenario), seed\u{A0}\(summary.seed)",
+        [StyledText(" \(summary.sentence).")])
+      terminal.verbatim([StyledText(summary.replay, .accent)], indent: 4)
+      if let artifacts = summary.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
+    }
+    if failing.count > listed {
+      terminal.line(
+        [StyledText("… and \(HumanFormat.count(UInt64(failing.count - listed))) more.", .faint)], indent: 4)
+    }
+  }
+
+  /// Writes the minimum, median and maximum of each measure across runs. A measure with several observations per
+  /// run gets one row for its p50 and one for its p99.
+  mutating func sweepMeasures(_ summaries: [RunSummary], title: String) {
+    // A measure with one observation in some runs and several in others counts as a distribution.
+    let distributions = Set(summaries.lazy.flatMap(\.measures).filter { $0.count > 1 }.map(\.name))
+    let figures = summaries.flatMap(\.measures).filter { $0.count > 0 }.flatMap { measure in
+      let statistics: [Statistic] = distributions.contains(measure.name) ? [.p50, .p99] : [.mean]
+      return statistics.map { statistic in
+        let name = measure.name.inWords + (statistic == .mean ? "" : " \(statistic)")
+        return (name: name, value: measure[statistic], unit: measure.unit)
+      }
+    }.grouped(by: \.name)
+    guard !figures.isEmpty else { return }
+    terminal.gap()
+    let runs = HumanFormat.count(UInt64(summaries.count), "run")
+    terminal.line([StyledText(title, .strong), StyledText(" over \(runs):", .faint)])
+    let idle = figures.filter { $0.elements.allSatisfy { $0.value == 0 } }.map(\.key)
+    table(
+      rows: figures.filter { !idle.contains($0.key) }.map { name, found in
+        let sorted = found.map(\.value).sorted()
+        let shown = [sorted[0], sorted.percentile(50), sorted.percentile(100)]
+        return (name, shown.map { HumanFormat.figure($0, unit: found[0].unit) })
+      }, columns: ["min", "median", "max"], optionalColumns: [])
+    zeroMeasures(of: idle)
+  }
+
+  /// Writes a single line that lists the measures that were zero in every run, so that they do not each need a
+  /// table row.
+  package mutating func zeroMeasures(of names: [String]) {
+    guard !names.isEmpty else { return }
+    terminal.line([StyledText("Zero in every run: \(names.joined(separator: ", ")).", .faint)])
+  }
+}

@@ -171,3 +171,194 @@ extension Field {
       at: keyLocation, "\(name) does not belong to the program '\(program)'; remove it or change the program")
   }
 }
+
+// MARK: - Hosts
+
+extension ScenarioReader {
+  /// Parses a list of per-host overrides, such as `- {nodes: [n2], sync: 20ms}`.
+  static func exceptions<Settings>(
+    _ field: Field?, _ section: Section<Settings>, over base: Settings, _ hosts: Hosts, nodesOnly: Bool,
+    _ expected: String
+  ) throws(ScenarioError) -> [(hosts: [NodeID], settings: Settings)] {
+    var exceptions: [([NodeID], Settings)] = []
+    for element in try field?.list(expected) ?? [] {
+      let fields = try FieldReader(element.value, name: element.name, keys: ["nodes"] + section.names)
+      let members = try hosts.hosts(fields.required("nodes"), nodesOnly: nodesOnly)
+      exceptions.append((members, try section.read(fields, over: base)))
+    }
+    return exceptions
+  }
+
+  static func clocks(_ field: Field?, _ hosts: Hosts) throws(ScenarioError) -> Scenario.PerHost<ClockProfile> {
+    var clocks = Scenario.PerHost(base: ClockProfile.exact)
+    guard let field else { return clocks }
+    let fields = try FieldReader(field.value, name: field.name, keys: ClockProfile.keys.names + ["start", "hosts"])
+    clocks.base = try ClockProfile.keys.read(fields)
+    for exception in try exceptions(
+      fields.optional("hosts"), ClockProfile.hostKeys, over: clocks.base, hosts, nodesOnly: false,
+      "a list of maps with 'nodes' and clock settings")
+    {
+      clocks.exceptions.append(.init(hosts: exception.hosts, profile: exception.settings))
+    }
+    return clocks
+  }
+
+  /// Parses the `disks` section and applies per-node overrides.
+  ///
+  /// - Parameter nodeDisks: the disk settings in the entries of `cluster.nodes`.
+  static func disks(
+    _ field: Field?, nodeDisks: [NodeDisk], _ hosts: Hosts
+  ) throws(ScenarioError) -> (disks: Scenario.PerHost<DiskProfile>, budget: DiskBudget) {
+    var disks = Scenario.PerHost(base: DiskProfile.standard)
+    var budget = DiskBudget.recoverable
+    if let field {
+      let fields = try FieldReader(
+        field.value, name: field.name, keys: DiskChange.keys.names + ["budget", "filesystem", "hosts"])
+      disks.base = try DiskChange.keys.read(fields, over: DiskChange()).applied(to: .standard)
+      budget = try fields.optional("budget")?.word(DiskBudget.self) ?? budget
+      for exception in try exceptions(
+        fields.optional("hosts"), DiskChange.keys, over: DiskChange(), hosts, nodesOnly: true,
+        "a list of maps with 'nodes' and the settings to override")
+      {
+        disks.exceptions.append(.init(hosts: exception.hosts, profile: exception.settings.applied(to: disks.base)))
+      }
+    }
+    for disk in nodeDisks {
+      let change = try DiskChange.keys.read(disk.field, over: DiskChange())
+      disks.exceptions.append(.init(hosts: [disk.host], profile: change.applied(to: disks.base)))
+    }
+    return (disks, budget)
+  }
+}
+
+// MARK: - Zones and racks
+
+/// Reads zones and racks, which are groups of nodes that can fail together.
+extension ScenarioReader {
+  static func domains(
+    _ domain: FailureDomain, _ field: Field?, nodes: [String]
+  ) throws(ScenarioError) -> [HostGroup] {
+    guard let field else { return [] }
+    let expected = "a map of names and their nodes, such as {east: [n1, n2], west: [n3]}"
+    guard case .map(let entries) = field.value.content, !entries.isEmpty else {
+      throw field.mismatch(expected: expected)
+    }
+    let hosts = Hosts(nodes: nodes)
+    var domains: [HostGroup] = []
+    var homes: [NodeID: String] = [:]
+    for entry in entries {
+      guard isName(entry.key, limit: 32) else {
+        throw ScenarioError(
+          at: entry.location,
+          "\(field.name): found the name \(quoted(entry.key)); expected at most 32 lowercase letters, "
+            + "digits and hyphens, with no leading hyphen")
+      }
+      guard !Grammar.domainWords.contains(entry.key) else {
+        throw ScenarioError(
+          at: entry.location,
+          "\(field.name): found the name \(quoted(entry.key)); expected a name that is not a reserved selector"
+        )
+      }
+      let members = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
+      let found = try hosts.hosts(members, nodesOnly: true)
+      for host in found {
+        if let other = homes.updateValue(entry.key, forKey: host) {
+          throw members.error(
+            "\(quoted(nodes[host.index])) is also in the \(domain.rawValue) \(quoted(other)); "
+              + "list it in only one")
+        }
+      }
+      domains.append(HostGroup(name: entry.key, hosts: found.sorted()))
+    }
+    return domains
+  }
+
+  /// Rejects a rack that spans several zones or is only partly in a zone.
+  static func rejectScatteredRacks(
+    _ racks: [HostGroup], _ zones: [HostGroup], _ field: Field?
+  ) throws(ScenarioError) {
+    guard let field, !zones.isEmpty else { return }
+    var homes: [NodeID: Int] = [:]
+    for (number, zone) in zones.enumerated() { for host in zone.hosts { homes[host] = number } }
+    for rack in racks {
+      let found = Set(rack.hosts.map { homes[$0] })
+      guard found.count > 1, let home = found.compactMap(\.self).min() else { continue }
+      throw field.error(
+        "the rack \(quoted(rack.name)) is only partly in \(quoted(zones[home].name)); "
+          + "expected all of its nodes in one zone")
+    }
+  }
+}
+
+extension Tree {
+  static func domains(_ domains: [HostGroup], _ hosts: Hosts) -> Tree {
+    map(
+      domains.map { ($0.name, list($0.hosts.map { word(hosts.name(of: $0)) })) }, quoting: CanonicalYAML.isAmbiguous
+    )
+  }
+}
+
+// MARK: - Network
+
+extension ScenarioReader {
+  static func network(_ field: Field?, _ hosts: Hosts) throws(ScenarioError) -> NetworkPlan {
+    var plan = NetworkPlan()
+    guard let field else { return plan }
+    let fields = try FieldReader(field.value, name: field.name, keys: LinkChange.networkKeys.names)
+    let change = try LinkChange.keys.read(fields, over: LinkChange())
+    plan.base = change.applied(to: .standard)
+    try change.rejectContradiction(fields, over: [.standard])
+    plan.encodesMessages = try fields.optional("codec")?.word(of: ["typed", "wire"]) == "wire"
+    var profiles = LinkKinds(plan)
+    for element in try fields.optional("links")?.list(
+      "a list of maps with 'from', 'to' and the settings to override")
+      ?? []
+    {
+      plan.exceptions.append(try exception(element, hosts, over: profiles.all))
+      profiles.insert(plan.exceptions[plan.exceptions.count - 1].change.applied(to: plan.base))
+    }
+    return plan
+  }
+
+  /// The link profiles against which a link override is validated. Profiles that `rejectContradiction` treats as
+  /// equivalent are stored only once, to keep validation fast.
+  package struct LinkKinds {
+    private struct Traits: Hashable {
+      var transport: Transport
+      var duplicates, reorders, hasSetup, failsSetup, isLimited: Bool
+
+      init(_ profile: LinkProfile) {
+        transport = profile.transport
+        duplicates = !profile.duplication.isZero
+        reorders = !profile.reordering.isZero
+        hasSetup = profile.setup != .constant(.zero)
+        failsSetup = !profile.setupFailure.isZero
+        isLimited = profile.bandwidth != nil
+      }
+    }
+
+    package private(set) var all: [LinkProfile] = []
+    private var seen: Set<Traits> = []
+
+    mutating func insert(_ profile: LinkProfile) {
+      if seen.insert(Traits(profile)).inserted { all.append(profile) }
+    }
+
+    package init(_ plan: NetworkPlan) {
+      insert(plan.base)
+      for exception in plan.exceptions { insert(exception.change.applied(to: plan.base)) }
+    }
+  }
+
+  private static func exception(
+    _ element: Field, _ hosts: Hosts, over profiles: [LinkProfile]
+  ) throws(ScenarioError) -> NetworkPlan.Exception {
+    let fields = try FieldReader(element.value, name: element.name, keys: ["from", "to"] + LinkChange.keys.names)
+    let from = try hosts.hosts(fields.required("from"))
+    let to = try hosts.hosts(fields.required("to"))
+    let change = try LinkChange.keys.read(fields, over: LinkChange())
+    try change.rejectEmpty(fields)
+    try change.rejectContradiction(fields, over: profiles)
+    return NetworkPlan.Exception(from: from, to: to, change: change)
+  }
+}

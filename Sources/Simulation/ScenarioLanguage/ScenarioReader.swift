@@ -1,5 +1,6 @@
 import FaultlineConfiguration
 import FaultlineEngine
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineStorage
@@ -236,4 +237,273 @@ package enum ScenarioReader {
 extension ScenarioReader {
   /// Parses a duration in the format of scenarios; returns nil if the text is malformed.
   package static func duration(_ text: String) -> Nanoseconds? { try? Units.duration(text) }
+}
+
+// MARK: - Variants
+
+/// Parses variants, which are alternative settings with which nodes can be restarted.
+extension ScenarioReader {
+  static func readVariants(_ field: Field?, of program: inout Scenario.ProgramChoice) throws(ScenarioError) {
+    guard let field else { return }
+    guard var settings = program.varied else {
+      throw field.keyError("the program '\(program.name)' has no variants; remove them")
+    }
+    let section = program.kind.section
+    let expected = "a map of names and settings, such as {eager: {raft: {heartbeat: 20ms}}}"
+    guard case .map(let entries) = field.value.content, !entries.isEmpty else {
+      throw field.mismatch(expected: expected)
+    }
+    for entry in entries {
+      guard isName(entry.key, limit: 32), entry.key != Scenario.baseVariant else {
+        throw ScenarioError(
+          at: entry.location,
+          "\(field.name): found the name \(quoted(entry.key)); expected at most 32 lowercase letters, "
+            + "digits and hyphens, with no leading hyphen, and not 'base', which is the initial variant")
+      }
+      let fields = try FieldReader(entry.value, name: "\(field.name).\(entry.key)", keys: [section])
+      try settings.read(fields.required(section), ofVariant: entry.key)
+    }
+    program.settings = settings
+  }
+}
+
+// MARK: - Sweeps
+
+extension ScenarioReader {
+  /// Parses the `sweep` section and the scenario of every grid point, so that errors are found before anything
+  /// runs.
+  ///
+  /// - Parameters:
+  ///   - tree: the whole scenario file.
+  ///   - onPoint: called with the scenario of each point.
+  static func sweep(
+    _ field: Field?, of tree: Tree, _ onPoint: (Scenario) -> Void
+  ) throws(ScenarioError) -> SweepPlan? {
+    guard let field else { return nil }
+    let fields = try FieldReader(field.value, name: field.name, keys: Grammar.sweep)
+    let seeds = try fields.optional("seeds").map { field throws(ScenarioError) in try seedRange(field) }
+    let variations =
+      try fields.optional("vary").map { field throws(ScenarioError) in try self.variations(field) } ?? []
+    try readPoints(variations, of: tree, onPoint)
+    return SweepPlan(
+      seeds: seeds,
+      variations: variations.map { variation in
+        SweepPlan.Variation(key: variation.key, alternatives: variation.alternatives.map { $0.canonical() })
+      })
+  }
+
+  /// Returns the scenario file of the grid point that `sweep.point` selects, or nil if that key is not set.
+  static func selectedPoint(of tree: Tree) throws(ScenarioError) -> Tree? {
+    let section = tree.whole.inner("sweep").map {
+      Field(name: "sweep", keyLocation: $0.keyLocation, value: $0.value)
+    }
+    guard let sweep = section, let field = sweep.inner("point") else { return nil }
+    let variations = try sweep.inner("vary").map { field throws(ScenarioError) in try self.variations(field) }
+    let points = try points(variations ?? [], of: tree)
+    var point = try points[Int(field.integer(in: 0...UInt64(points.count - 1)))].tree
+    try point.set("sweep", at: sweep.keyLocation, to: sweep.value.without("vary", "point"))
+    return point
+  }
+
+  static func seedRange(_ field: Field) throws(ScenarioError) -> ClosedRange<UInt64> {
+    let expected = "an inclusive range such as 1..1000, with at most 100,000,000 seeds and none above 2⁶³ − 1"
+    let text = try field.text(expected)
+    let ends = text.split(separator: ".", omittingEmptySubsequences: false)
+    guard ends.count == 3, ends[1].isEmpty, let low = try? Units.integer(String(ends[0])),
+      let high = try? Units.integer(String(ends[2])), low <= high, high <= SweepPlan.maxSeed,
+      high - low < SweepPlan.seedLimit
+    else { throw field.mismatch(expected: expected) }
+    return low...high
+  }
+
+  private struct Variation {
+    let key: String
+    let location: FileLocation
+    let alternatives: [Tree]
+  }
+
+  private static func variations(_ field: Field) throws(ScenarioError) -> [Variation] {
+    guard case .map(let entries) = field.value.content, !entries.isEmpty else {
+      throw field.mismatch(expected: "a map of keys and lists, such as {cluster.nodes: [3, 5, 7]}")
+    }
+    var variations: [Variation] = []
+    var points = 1
+    for entry in entries {
+      let paths = entry.key.split(separator: "+").map { $0.split(separator: ".") }
+      guard Set(paths.compactMap(\.first)).isDisjoint(with: ["faultline", "name", "seed", "sweep"]) else {
+        throw ScenarioError(
+          at: entry.location, "\(field.name): \(quoted(entry.key)) cannot be varied in a sweep")
+      }
+      let alternatives = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
+      let trees = try alternatives.oneOrMore("at least one alternative").map(\.value)
+      guard case .list = entry.value.content else {
+        throw alternatives.mismatch(expected: "a list of alternatives, such as [3, 5, 7]")
+      }
+      var seen: Set<String> = []
+      for tree in trees where !seen.insert(CanonicalYAML.flow(tree)).inserted {
+        throw ScenarioError(at: tree.location, "\(alternatives.name): found \(tree.found) twice; expected it once")
+      }
+      points *= trees.count
+      guard points <= SweepPlan.pointLimit else {
+        throw ScenarioError(
+          at: entry.location, "\(field.name): found more than 1,000 points; expected at most 1,000 in a sweep")
+      }
+      variations.append(Variation(key: entry.key, location: entry.location, alternatives: trees))
+    }
+    return variations
+  }
+
+  /// Returns the scenario file of each grid point, in the order of `SweepPlan.points`.
+  private static func points(
+    _ variations: [Variation], of tree: Tree
+  ) throws(ScenarioError) -> [(tree: Tree, settings: [String])] {
+    var points: [(tree: Tree, settings: [String])] = [(tree.without("sweep"), [])]
+    for variation in variations {
+      var next: [(Tree, [String])] = []
+      for point in points {
+        for alternative in variation.alternatives {
+          var tree = point.tree
+          try tree.set(variation.key, at: variation.location, to: alternative)
+          next.append((tree, point.settings + ["\(variation.key)=\(CanonicalYAML.flow(alternative))"]))
+        }
+      }
+      points = next
+    }
+    return points
+  }
+
+  private static func readPoints(
+    _ variations: [Variation], of tree: Tree, _ onPoint: (Scenario) -> Void
+  ) throws(ScenarioError) {
+    guard !variations.isEmpty else { return }
+    var known = FaultCache()
+    for point in try points(variations, of: tree) {
+      do throws(ScenarioError) {
+        onPoint(try scenario(point.tree, &known))
+      } catch {
+        let location = FileLocation(file: error.file, line: error.line, column: error.column)
+        throw ScenarioError(
+          at: location, "\(error.message); at sweep point \(point.settings.joined(separator: ", "))")
+      }
+    }
+  }
+}
+
+// MARK: - Choices
+
+/// Parses pinned random choices, such as `{message: VoteReply, from: n2, to: n1, number: 0, drop: true}`.
+extension ScenarioReader {
+  static func choices(
+    _ field: Field?, _ hosts: Hosts, _ faults: [PlannedFault], workload: Bool
+  ) throws(ScenarioError) -> [NamedChoice] {
+    let reader = ChoiceReader(hosts: hosts, faults: faults.map(\.id), workload: workload)
+    var choices: [NamedChoice] = []
+    var made: Set<NamedChoice> = []
+    for element in try field?.list("a list of choices") ?? [] {
+      for choice in try reader.choices(element) {
+        // The same choice with any value counts as a duplicate.
+        let name = NamedChoice(choice.subject, number: choice.number, choice.purpose, .truth(true))
+        guard made.insert(name).inserted else { throw element.error("this choice appears twice; expected it once") }
+        choices.append(choice)
+      }
+    }
+    return choices
+  }
+}
+
+/// Reads one choice, or several that apply to the same message, process, fault or operation.
+private struct ChoiceReader {
+  let hosts: Hosts
+  /// The ids of the faults, in the order of the scenario.
+  let faults: [UInt32]
+  private let known: Set<UInt64>
+  let workload: Bool
+
+  init(hosts: Hosts, faults: [UInt32], workload: Bool) {
+    self.hosts = hosts
+    self.faults = faults
+    known = Set(faults.map(UInt64.init))
+    self.workload = workload
+  }
+
+  func choices(_ element: Field) throws(ScenarioError) -> [NamedChoice] {
+    guard case .map(let entries) = element.value.content else {
+      throw element.mismatch(
+        expected: "a map such as {message: VoteReply, from: n2, to: n1, number: 0, drop: true}")
+    }
+    let subjects = Grammar.choiceSubjects
+    guard let subject = entries.map(\.key).first(where: subjects.contains) else {
+      throw element.error("this choice has no subject; expected one of \(alternatives(subjects))")
+    }
+    let words = Grammar.choiceWords(subject, hosts.program)
+    let others = subject == "message" ? ["from", "to", "number"] : subject == "operation" ? [] : ["number"]
+    let fields = try FieldReader(
+      element.value, name: element.name, keys: [subject] + others + words.map(NamedChoice.Purposes.word))
+    let (about, number) = try self.subject(subject, fields)
+    var choices: [NamedChoice] = []
+    for purpose in words {
+      guard let field = fields.optional(NamedChoice.Purposes.word(purpose)) else { continue }
+      choices.append(NamedChoice(about, number: number, purpose, try value(field, purpose)))
+    }
+    guard !choices.isEmpty else {
+      throw element.error(
+        "this choice has no value; expected \(alternatives(words.map(NamedChoice.Purposes.word)))")
+    }
+    return choices
+  }
+
+  private func subject(
+    _ subject: String, _ fields: FieldReader
+  ) throws(ScenarioError) -> (NamedChoice.Subject, number: UInt64) {
+    let field = try fields.required(subject)
+    if subject == "operation" {
+      guard workload else { throw field.keyError("there are no operations; add a workload to the scenario") }
+      return (.operation, try field.integer(in: 0...UInt64.max))
+    }
+    let number = try fields.optional("number")?.integer(in: 0...UInt64.max) ?? 0
+    switch subject {
+    case "message":
+      let kinds = hosts.program.messageKinds
+      let kind = UInt8(kinds.firstIndex(of: try field.word(of: kinds)) ?? 0)
+      return (
+        .message(kind: kind, from: try host(fields.required("from")), to: try host(fields.required("to"))), number
+      )
+    case "node": return (.node(try host(field)), number)
+    default:
+      let id = try field.integer(in: 1...UInt64(UInt32.max))
+      guard known.contains(id) else {
+        throw field.mismatch(expected: "the id of a fault, \(alternatives(faults.prefix(8).map { "\($0)" }))")
+      }
+      return (.fault(UInt32(id)), number)
+    }
+  }
+
+  private func host(_ field: Field) throws(ScenarioError) -> NodeID {
+    let found = try hosts.hosts(field)
+    guard found.count == 1 else { throw field.mismatch(expected: "the name of one host") }
+    return found[0]
+  }
+
+  private func value(_ field: Field, _ purpose: Purpose) throws(ScenarioError) -> FixedChoice.Value {
+    switch NamedChoice.Purposes.sample(purpose) {
+    case .truth: .truth(try field.flag())
+    case .number: .number(try field.integer(in: 0...1_000_000))
+    case .length: .length(try field.duration())
+    }
+  }
+}
+
+extension Grammar {
+  static let choiceSubjects = ["message", "node", "fault", "operation"]
+
+  /// Returns the kinds of random choices that a scenario can pin for `subject` (a message, node, fault or
+  /// operation), in serialization order.
+  static func choiceWords(_ subject: String, _ program: ProgramTraits) -> [Purpose] {
+    switch subject {
+    case "message": NamedChoice.Purposes.message
+    case "node": program.lengths + NamedChoice.Purposes.node
+    case "fault": NamedChoice.Purposes.fault
+    default: NamedChoice.Purposes.operation
+    }
+  }
 }

@@ -1,5 +1,6 @@
 import FaultlineEngine
 import FaultlineHistories
+import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRPC
@@ -318,5 +319,296 @@ package struct Scenario: Hashable, Sendable {
     case count(UInt64)
     case duration(Nanoseconds)
     case share(Ratio)
+  }
+}
+
+// MARK: - Hosts
+
+extension Scenario {
+  /// The hosts, groups and roles that faults can refer to.
+  package var hosts: Hosts { Hosts(cluster, clients: workload?.clients ?? 0, identity) }
+
+  /// The process names, which are also the host names: first the nodes, then the clients (`c1`, `c2`, …), then the
+  /// services.
+  package var processNames: [String] { hosts.names.dropLast(identity?.settings.hosts.count ?? 0) }
+
+  /// The name of the settings variant with which every node starts.
+  package static let baseVariant = "base"
+}
+
+extension Hosts {
+  /// Creates the host list for a cluster, its clients and its identity system.
+  ///
+  /// - Parameter otherRoles: the role names of other programs, for error messages.
+  package init(
+    _ cluster: Scenario.Cluster, clients: Int, _ identity: Scenario.CompanionChoice? = nil,
+    otherRoles: [String] = []
+  ) {
+    let program = cluster.program
+    self.init(
+      nodes: cluster.nodes, clients: clients, services: program.about.services,
+      companions: identity?.settings.hosts ?? [],
+      program: ProgramTraits(
+        name: program.name, roles: program.about.roles + program.settings.additionalRoles, otherRoles: otherRoles,
+        messageKinds: program.kind.messageKinds, lengths: program.kind.lengths,
+        usesResources: program.settings.usesResources, isReal: program.kind.usesRealProcesses),
+      variants: [Scenario.baseVariant] + (program.varied?.variantNames ?? []),
+      groups: [.zone: cluster.zones, .rack: cluster.racks])
+  }
+}
+
+// MARK: - Operations
+
+extension Scenario {
+  /// The client operations to which an expectation applies.
+  package enum Operations: String, Hashable, Sendable, CaseIterable {
+    case all, reads, writes, get, put, delete, cas, append, add
+
+    /// Returns whether this selection includes operations called `name`, where `name` is spelled as in a history.
+    package func contains(_ name: String) -> Bool {
+      switch self {
+      case .all: true
+      case .reads: name == "get" || name == "read"
+      case .writes: name != "get" && name != "read"
+      case .get: name == "get" || name == "read"
+      case .put: name == "put" || name == "write"
+      case .delete, .cas, .append, .add: name == rawValue
+      }
+    }
+
+    /// A suffix for the name of a measure, such as ` of writes`; empty for all operations.
+    package var nameSuffix: String { self == .all ? "" : " of \(rawValue)" }
+  }
+}
+
+// MARK: - Measures
+
+extension Scenario {
+  /// A quantity measured in a run. Program-specific measures are declared with their programs.
+  package struct Measure: Hashable, Sendable {
+    package enum Unit: String, Sendable {
+      case count = "1"
+      case duration = "ns"
+      case share = "%"
+    }
+
+    package let name: String
+    package let unit: Unit
+    /// Whether the measure requires client operations or mesh requests.
+    package let needsOperations: Bool
+    /// Whether the measure can be restricted to certain kinds of client operations.
+    package let supportsOperationFilter: Bool
+    /// A description of the measure, for the documentation.
+    package let explanation: String
+
+    package init(_ name: String, _ unit: Unit, needsOperations: Bool = false, _ explanation: String) {
+      self.init(name, unit, needsOperations, supportsOperationFilter: false, explanation)
+    }
+
+    private init(
+      _ name: String, _ unit: Unit, _ needsOperations: Bool, supportsOperationFilter: Bool, _ explanation: String
+    ) {
+      self.name = name
+      self.unit = unit
+      self.needsOperations = needsOperations
+      self.supportsOperationFilter = supportsOperationFilter
+      self.explanation = explanation
+    }
+
+    private static func ofOperations(_ name: String, _ unit: Unit, _ explanation: String) -> Measure {
+      Measure(name, unit, true, supportsOperationFilter: true, explanation)
+    }
+  }
+}
+
+extension Scenario.Measure {
+  /// The measures common to all programs.
+  package static let common = [
+    clientLatency, operationsOK, operationsFailed, operationsUnknown, availability, unavailability, recoveryTime,
+    agreementTime, messagesSent, bytesSent,
+  ]
+
+  package static let clientLatency = ofOperations(
+    "client_latency", .duration, "The time from the invocation of an operation to its success.")
+  package static let operationsOK = ofOperations(
+    "operations_ok", .count, "The number of operations that succeeded.")
+  package static let operationsFailed = ofOperations(
+    "operations_failed", .count, "The number of operations that definitely had no effect.")
+  package static let operationsUnknown = ofOperations(
+    "operations_unknown", .count,
+    "The number of operations with an unknown outcome, excluding operations in flight when the run ended.")
+  package static let availability = ofOperations(
+    "availability", .share, "The percentage of completed operations that succeeded.")
+  package static let unavailability = ofOperations(
+    "unavailability", .duration,
+    "The duration of each read or write outage of at least 100 ms. An outage lasts from the first failed or "
+      + "unanswered operation to the next success. A run without outages satisfies any `at_most` limit of "
+      + "100 ms or more."
+  )
+  package static let recoveryTime = ofOperations(
+    "recovery_time", .duration,
+    "The time from the end of the last fault until the cluster served reads and writes again (see `recovers`).")
+  package static let agreementTime = Scenario.Measure(
+    "agreement_time", .duration,
+    "The time from the end of the last fault until every live node had all previously committed or "
+      + "acknowledged data."
+  )
+  package static let messagesSent = Scenario.Measure(
+    "messages_sent", .count, "The number of messages sent over the network.")
+  package static let bytesSent = Scenario.Measure(
+    "bytes_sent", .count, "The total size of all sent messages, in bytes.")
+
+  // The measures of programs that spread information to all nodes.
+
+  package static let spreadTime = Scenario.Measure(
+    "spread_time", .duration,
+    "The time for a rumor, a change or a node's current state to reach all live nodes.")
+  package static let lostChanges = Scenario.Measure(
+    "lost_changes", .count, "The number of acknowledged rumors and changes that no node had at the end of the run.")
+}
+
+// MARK: - Rare events
+
+extension Scenario {
+  /// A rare event that may occur in a run. If a search never reaches it, the program's handling of it is untested.
+  /// Program-specific events are declared with their program and counted by its checker.
+  package struct Mark: Hashable, Sendable {
+    package let name: String
+    /// Whether the event requires client operations or mesh requests.
+    package let needsOperations: Bool
+    /// A description of the event, for the documentation.
+    package let explanation: String
+    /// Counts the event's occurrences in a finished run; nil if the program's checker counts them instead.
+    package let count: (@Sendable (Recording) -> UInt64)?
+
+    package init(
+      _ name: String, needsOperations: Bool = false, _ explanation: String,
+      count: (@Sendable (Recording) -> UInt64)? = nil
+    ) {
+      self.name = name
+      self.needsOperations = needsOperations
+      self.explanation = explanation
+      self.count = count
+    }
+
+    package static func == (left: Mark, right: Mark) -> Bool { left.name == right.name }
+    package func hash(into hasher: inout Hasher) { hasher.combine(name) }
+  }
+}
+
+extension Scenario.Mark {
+  /// The rare events that are tracked for every program. Tracking them costs almost nothing, because a counter is
+  /// updated only when its event occurs.
+  package static let common: [Scenario.Mark] = [
+    Scenario.Mark("overloaded", needsOperations: true, "An operation was rejected because of overload.") {
+      let overloaded = Value.text("overloaded")
+      return UInt64(
+        $0.history.count { $0.kind == .outcome(.fail) && $0.fields.contains { $0.value == overloaded } })
+    },
+    Scenario.Mark("process_crashed", "A fault crashed a process.") { $0.incidents.crashes - $0.incidents.exits },
+    Scenario.Mark("process_exited", "A process exited, for example after a failed write.") { $0.incidents.exits },
+    Scenario.Mark("message_lost", dropped: .loss, "A message was lost on a network link."),
+    Scenario.Mark("message_cut", dropped: .cut, "A message was dropped by a partition or a severed link."),
+    Scenario.Mark("message_duplicated", "A link delivered a message twice.") { $0.messages.duplicated },
+    Scenario.Mark("message_corrupted", dropped: .corrupted, "A message arrived corrupted and was dropped."),
+    Scenario.Mark(
+      "message_filtered", dropped: .filtered, "A message was dropped silently, without a connection reset."),
+    Scenario.Mark("queue_full", dropped: .queueFull, "A message was dropped because the link queue was full."),
+    Scenario.Mark("sync_failed", "A disk sync failed.") { $0.incidents.syncsFailed },
+    Scenario.Mark("sync_lost", "A disk sync reported success although the data was not durable.") {
+      $0.incidents.syncsLost
+    },
+    Scenario.Mark("write_misdirected", "A disk stored a write at the wrong location.") {
+      $0.incidents.writesMisdirected
+    },
+    Scenario.Mark("torn_record", "A crash left a partially written record on disk.") { $0.incidents.recordsTorn },
+    Scenario.Mark("damage_found", "A process found a corrupted or misplaced disk record at startup.") {
+      $0.incidents.damageFound
+    },
+  ]
+
+  private init(_ name: String, dropped reason: DropReason, _ explanation: String) {
+    self.init(name, explanation) { $0.messages.dropped[reason.rawValue] }
+  }
+}
+
+// MARK: - Plan
+
+extension Scenario {
+  /// Builds the program-independent parts of a simulation plan.
+  package func plan<P: Program>(
+    seed: UInt64, programs: [P], workload: Arrivals<P.Requests>?,
+    _ telemetry: TelemetryPlan
+  ) -> SimulationPlan<P> {
+    let nodes = cluster.nodes.count
+    var plan = SimulationPlan(
+      seed: seed, programs: programs, nodes: nodes,
+      names: processNames, network: network, disks: disks.profiles(programs.count),
+      clocks: clocks.profiles(programs.count), faults: faults.relinked,
+      workload: workload, restartAfter: cluster.restartAfter, shufflesTies: ties == .seeded,
+      duration: duration, telemetry: telemetry)
+    plan.services = cluster.program.about.services.count
+    plan.resources = resources
+    plan.diskBudget = diskBudget
+    plan.clockStart = clockStart
+    plan.choices = choices
+    plan.recordsFaultTimeline = evaluatesGroup
+    plan.stopsAtViolation = onViolation == .stop
+    plan.healing = heals == .core ? .core(at: healAt) : .all
+    plan.healAt = healAt
+    plan.domains = FailureDomains(
+      zones: cluster.zones.map(\.hosts), racks: cluster.racks.map(\.hosts))
+    plan.schedule = self.schedule
+    return plan
+  }
+}
+
+extension Scenario.WorkloadPlan {
+  /// Returns the arrival schedule of client requests.
+  ///
+  /// - Parameters:
+  ///   - nodes: the number of nodes. Client indices start at this number.
+  ///   - servers: the nodes to which a request can be directed; empty if clients choose their own server.
+  ///   - source: creates the source of the program's requests.
+  package func arrivals<Source: RequestSource>(nodes: Int, servers: [String] = [], _ source: (Generator) -> Source)
+    -> Arrivals<Source>
+  {
+    let generator = Generator(
+      operations.base, readsAfter: finalReads == nil ? nil : maxOperations, through: servers)
+    let pacing: Arrivals<Source>.Pacing =
+      switch pacing {
+      case .rate(let rate): .rate(milliPerSecond: rate)
+      case .think(let time, let inFlight): .think(time, inFlight: inFlight)
+      }
+    var workload = Arrivals(
+      source: source(generator), pacing: pacing, start: start, stop: stop, targets: nodes..<(nodes + clients))
+    workload.only = only
+    // Clients that spawn a process per operation cannot start all final reads at once.
+    let interval = finalReadPeriod.map { $0 / Int64(max(1, generator.finalReads.count)) } ?? Self.finalReadInterval
+    workload.finalReads = generator.finalReads.indices.map { (finalReads ?? stop) + interval * Int64($0) }
+    return workload
+  }
+
+  private static let finalReadInterval = Nanoseconds.milliseconds(10)
+
+  /// Returns the maximum duration of the final reads for the given number of servers, at the default read interval.
+  package func maxFinalReadDuration(through servers: Int) -> Nanoseconds {
+    Self.finalReadInterval * Int64(maxFinalReads(through: servers)) + timeout
+  }
+
+  /// Returns an upper bound on the number of final reads for the given number of servers.
+  package func maxFinalReads(through servers: Int) -> Int {
+    operations.base.finalReads(after: maxOperations).count * (servers + 1)
+  }
+
+  /// An upper bound on operation numbers, assuming that a client issues at most one operation per millisecond.
+  private var maxOperations: UInt64 {
+    let seconds = (stop - start).seconds
+    let expected =
+      switch pacing {
+      case .rate(let rate): Double(rate) / 1_000 * seconds
+      case .think(let time, let inFlight): Double(clients * inFlight) * (seconds / max(time.seconds, 0.001) + 1)
+      }
+    return UInt64(min(expected + 5 * expected.squareRoot() + 10, 10_000_000))
   }
 }

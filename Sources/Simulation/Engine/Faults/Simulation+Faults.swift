@@ -300,3 +300,231 @@ extension Simulation {
       .input(Int32(host.index), incarnation: processes[host.index].incarnation, .admin(command), nil), at: now)
   }
 }
+
+// MARK: - Healing the core
+
+/// Specifies whether all nodes or only a subset recover when fault injection ends.
+@usableFromInline package enum Healing: Hashable, Sendable {
+  /// Each fault ends at its scheduled time.
+  case all
+  /// At the given time, a random subset of at least a majority of the nodes (the core) is healed and started.
+  /// Faults on the other nodes become permanent, and no new faults begin.
+  case core(at: Instant)
+}
+
+/// Heals a subset of the nodes, called the core, while the remaining nodes stay faulty.
+extension Simulation {
+  /// Whether the run heals only a core subset of the nodes (`Healing.core`) and the time to do so has come. From
+  /// then on, faults no longer end at their scheduled times.
+  var healsCore: Bool {
+    if case .core(let moment) = plan.healing { now >= moment } else { false }
+  }
+
+  @usableFromInline mutating func healCore() {
+    guard healsCore, core.isEmpty else { return }
+    let core = drawCore()
+    heal(core)
+    changeCompanion { $0.heal(core) }
+  }
+
+  mutating func heal(_ core: ContiguousArray<Bool>) {
+    self.core = core
+    faults.dropWaiting { _ in true }
+    disarmAll()
+    for position in faults.active.indices.reversed() { releaseCore(fromFaultAt: position) }
+    // This must follow the loop above, so that no active fault affects the core's hosts.
+    for index in processes.indices where core[index] {
+      let host = processes[index].endpoint.host
+      updateBehavior(of: host, state(of: host))
+    }
+    releaseStalledSyncs()
+    recordFaultPhase()
+  }
+
+  /// Chooses the hosts to heal: all clients and a random subset of the nodes. If possible, the subset contains
+  /// enough nodes with intact data to form a majority, so that a leader can be elected.
+  private func drawCore() -> ContiguousArray<Bool> {
+    // A self-healing group may be on any of the nodes, so only a minority of its size may stay faulty.
+    let majority = plan.nodes - ((plan.groupSize ?? plan.nodes) - 1) / 2
+    let maximum = max(majority, plan.nodes - 1)
+    let size = majority + Int(choices.choose(.core, Entities(0), 0, below: UInt64(maximum - majority + 1)))
+    let order = choices.permutation(plan.nodes, .core, 1) { Entities($0) }
+    let intact = order.filter { !condition(of: $0).hasDataLoss }.prefix(majority)
+    let members = (intact + order.filter { !intact.contains($0) }).prefix(size)
+    return ContiguousArray(processes.indices.map { $0 >= plan.nodes || members.contains($0) })
+  }
+
+  /// Exempts the healed hosts, and the links between them, from an active fault. The fault ends if it affects no
+  /// other host.
+  private mutating func releaseCore(fromFaultAt position: Int) {
+    let fault = faults.active[position]
+    advanceLeaks(of: fault)
+    let remaining = fault.hosts.indices.filter { !core[fault.hosts[$0].index] }
+    if remaining.isEmpty {
+      endFault(at: position)
+    } else {
+      faults.active[position].hosts = remaining.map { fault.hosts[$0] }
+      if !fault.incarnations.isEmpty {
+        faults.active[position].incarnations = remaining.map { fault.incarnations[$0] }
+      }
+      faults.active[position].links?.spared = core
+    }
+    if let links = fault.links { return update(links, fault.action.fault.cut) }
+    for host in fault.hosts where core[host.index] { updateProcess(of: host, state(of: host)) }
+  }
+}
+
+// MARK: - Requested faults
+
+/// The state of a fault that a test has requested.
+package enum RequestedFault: Sendable {
+  /// An operator action has instructions left.
+  case starting
+  /// The fault is active, or waits for its trigger.
+  case inEffect
+  case withoutTarget
+  case failed(String)
+  case ended(hosts: [NodeID])
+}
+
+/// Lets tests within the simulation start and end faults. Such faults are recorded like those of the scenario.
+extension Simulation {
+  /// Begins a one-time fault whose start time is zero, and returns its index.
+  package mutating func request(_ fault: PlannedFault) -> Int {
+    guard case .once(.zero, _, _) = fault.schedule else { preconditionFailure("a requested fault begins at once") }
+    let planned = fault.delayed(by: now - .zero)
+    add(planned)
+    changeCompanion { $0.add(planned) }
+    beginFault(plan.faults.count - 1, occurrence: 0)
+    return plan.faults.count - 1
+  }
+
+  mutating func add(_ fault: PlannedFault) {
+    plan.faults.append(fault)
+    faults.add(fault)
+  }
+
+  /// Ends a fault, or keeps it from beginning. Does nothing if it has ended.
+  package mutating func withdraw(fault index: Int) {
+    for armed in faults.armed where armed.fault.fault == index { plan.system?.unwatch(armed.fault.number) }
+    faults.armed.removeAll { $0.fault.fault == index }
+    faults.dropWaiting { $0.fault == index }
+    for fault in faults.active where fault.index == index { endFault(fault.number) }
+  }
+
+  package func state(ofFault index: Int) -> RequestedFault {
+    if faults.armed.contains(where: { $0.fault.fault == index }) { return .inEffect }
+    guard let occurrence = faults.records[index].occurrences.last else { return .withoutTarget }
+    if let failure = occurrence.failure { return .failed(failure) }
+    guard let active = faults.active.first(where: { $0.index == index }) else {
+      return .ended(hosts: occurrence.hosts)
+    }
+    return active.isActionInProgress ? .starting : .inEffect
+  }
+}
+
+extension Companion {
+  fileprivate mutating func add(_ fault: PlannedFault) { simulation.add(fault) }
+}
+
+// MARK: - Diagnostic queries
+
+/// The simulator's ground truth about a host's current health, which programs cannot see.
+package struct HostCondition: Hashable, Sendable {
+  package var state: ProcessState
+  /// Whether the process lost data that it has not recovered yet. While the process is down, this reflects the
+  /// state of its disk.
+  package var hasDataLoss: Bool
+  package var diskIsFull: Bool
+  package var diskStalls: Bool
+  package var clockIsFrozen: Bool
+  /// Whether a sync is in progress.
+  package var waitsForDisk: Bool
+
+  /// Whether the process could take part in a quorum if its links work.
+  package var isHealthy: Bool {
+    (state == .up || state == .slow) && !hasDataLoss && !diskIsFull && !diskStalls && !clockIsFrozen
+  }
+}
+
+/// Identifies an active fault by its index in the plan and, for a repeating fault, the branch that was chosen.
+package struct ActiveFaultReference: Hashable, Sendable {
+  package let fault: Int
+  package let branch: Int
+}
+
+/// Diagnostic queries that explain why a cluster makes no progress.
+extension Simulation {
+  /// Switch on this, and not on `processes[index].state`. Unspecialized code would keep a copy of the process for the
+  /// whole statement, so that a step in it would copy every array that the program changes.
+  @inlinable package func state(ofProcess index: Int) -> ProcessState { processes[index].state }
+
+  package func condition(of index: Int) -> HostCondition {
+    let process = processes[index]
+    let state = process.state
+    let showsLoss = plan.interface.layout.impaired.map { process.status.has($0) } ?? false
+    return HostCondition(
+      state: state, hasDataLoss: state == .down ? process.disk.isImpaired : showsLoss,
+      diskIsFull: disks[index].isFull, diskStalls: disks[index].stalls, clockIsFrozen: clocks[index].isFrozen,
+      waitsForDisk: !process.disk.journal.syncs.isEmpty)
+  }
+
+  /// Whether a message that process `from` sends now can reach process `to`.
+  package func isReachable(from: Int, to: Int) -> Bool {
+    let link = link(from: processes[from].endpoint.host, to: processes[to].endpoint.host)
+    return !link.isCut && !link.isHeld && link.profile.drop != .one && link.profile.loss != .one
+  }
+
+  package func connects(_ one: Int, _ other: Int) -> Bool {
+    isReachable(from: one, to: other) && isReachable(from: other, to: one)
+  }
+
+  /// Returns the active faults that can keep a process from making progress: crashes, pauses, full or stalled
+  /// disks, and clock faults.
+  package func faults(holding index: Int) -> [ActiveFaultReference] {
+    let host = processes[index].endpoint.host
+    return faults.active.filter { fault in
+      guard fault.acts(on: host, incarnation: processes[index].incarnation) else { return false }
+      var state = HostState()
+      fault.action.fault.change(&state)
+      return state.isDown || state.isPaused || state.disk.isFull || state.disk.stalls || state.drift != 0
+        || state.slew != 0 || state.clocksAreFrozen
+    }.map(acting)
+  }
+
+  private func acting(_ fault: ActiveFault) -> ActiveFaultReference {
+    ActiveFaultReference(
+      fault: fault.index, branch: faults.records[fault.index].occurrences[fault.occurrence].branch)
+  }
+
+  /// Returns the active faults that block all messages from process `from` to process `to`.
+  package func faults(from: Int, to: Int) -> [ActiveFaultReference] {
+    let from = processes[from].endpoint.host
+    let to = processes[to].endpoint.host
+    return faults.active.filter { active in
+      guard active.acts(from: from, to: to) else { return false }
+      let fault = active.action.fault
+      var profile = LinkProfile.standard
+      fault.change(&profile)
+      return fault.cut != nil || fault.messageKinds == .max && (profile.drop == .one || profile.loss == .one)
+    }.map(acting)
+  }
+
+  /// Returns the healthy nodes with two-way connectivity to `node`, including itself; empty if `node` is unhealthy.
+  package func connectedGroup(of node: Int) -> [Int] {
+    guard condition(of: node).isHealthy else { return [] }
+    return (0..<plan.nodes).filter { $0 == node || (condition(of: $0).isHealthy && connects(node, $0)) }
+  }
+
+  /// The largest group of healthy nodes that are all connected to one common node, called the center. Among groups
+  /// of equal size, the one with the lowest-numbered center is chosen. If the group is not a majority, the cluster
+  /// cannot commit anything.
+  package func largestConnectedGroup(among nodes: [Int]) -> (center: Int, members: [Int]) {
+    let candidates = Set(nodes)
+    let groups = nodes.map { (center: $0, members: connectedGroup(of: $0).filter(candidates.contains)) }
+    return groups.max { $0.members.count < $1.members.count } ?? (0, [])
+  }
+
+  /// The subset of nodes healed under `Healing.core`; nil before that healing, and always nil under `Healing.all`.
+  package var healedCore: [Int]? { core.isEmpty ? nil : (0..<plan.nodes).filter { core[$0] } }
+}

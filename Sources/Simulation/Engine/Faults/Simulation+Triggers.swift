@@ -191,3 +191,209 @@ extension Simulation {
     continueActions()
   }
 }
+
+// MARK: - Cluster events
+
+/// Remembers which nodes have been elected.
+struct LeaderHistory: Sendable {
+  /// The epoch of each running node that claims to be the leader.
+  private var claims: [Int: UInt64] = [:]
+  /// The last two distinct nodes that were elected, the latest first.
+  private(set) var latest: [NodeID] = []
+
+  /// Records the status of a node, and returns the event that the change amounts to.
+  ///
+  /// - Parameter epoch: the epoch in which the node leads; nil if it does not lead.
+  mutating func observe(node index: Int, leadsIn epoch: UInt64?) -> ClusterEvent? {
+    guard claims[index] != epoch else { return nil }
+    claims[index] = epoch
+    guard epoch != nil else { return .steppedDown }
+    let node = NodeID(UInt32(index))
+    latest = [node] + latest.filter { $0 != node }.prefix(1)
+    return .elected
+  }
+
+  mutating func observeCrash(of index: Int) { claims[index] = nil }
+}
+
+/// Detects cluster events, and resolves the selectors that depend on the state of the nodes.
+extension Simulation {
+  private static var leaderTag: String { "leader" }
+
+  private func leads(_ index: Int) -> Bool {
+    plan.interface.tags.contains { processes[index].status.has($0.bit) && $0.name.description == Self.leaderTag }
+  }
+
+  /// Fires the triggers that wait for what the last step of a process has changed.
+  @usableFromInline mutating func observeCluster(after index: Int, statusChanged: Bool) {
+    if index < plan.nodes, isUp(index) {
+      let epoch = statusChanged && leads(index) ? processes[index].status.epoch : nil
+      if statusChanged, let event = faults.leaders.observe(node: index, leadsIn: epoch) {
+        announce(event, on: index)
+      }
+      observeValues(of: index)
+    }
+    observeRecovery()
+  }
+
+  mutating func announce(_ event: ClusterEvent, on index: Int) {
+    for position in faults.armed.indices where faults.armed[position].awaits(.cluster(event), on: index) {
+      countEvent(forArmedAt: position, on: index)
+    }
+  }
+
+  private mutating func observeValues(of index: Int) {
+    for position in faults.armed.indices {
+      guard let old = faults.armed[position].values[index], faults.armed[position].firing == nil else { continue }
+      let trigger = faults.armed[position].trigger
+      // A restart clears the values, which is not a change.
+      let new = old.merging(values(trigger.event.valueNames, of: index)) { $1 }
+      faults.armed[position].values[index] = new
+      if trigger.matchesChange(from: old, to: new) { countEvent(forArmedAt: position, on: index) }
+    }
+  }
+
+  mutating func observeRecovery() {
+    for position in faults.armed.indices where faults.armed[position].awaits(.cluster(.recovered)) {
+      guard faults.active.isEmpty, faults.waiting.isEmpty else {
+        faults.armed[position].successesAtHeal = nil
+        continue
+      }
+      let atHeal = faults.armed[position].successesAtHeal ?? operations.outcomes.ok
+      faults.armed[position].successesAtHeal = atHeal
+      // A single success may be the late response to an operation from before the heal.
+      let clients = processes.count - plan.nodes - plan.services
+      let needed = max(clients, plan.workload == nil ? 0 : 1)
+      guard operations.outcomes.ok >= atHeal + UInt64(needed), (0..<plan.nodes).allSatisfy(hasRecovered) else {
+        continue
+      }
+      countEvent(forArmedAt: position, on: nil)
+    }
+  }
+
+  private func hasRecovered(_ index: Int) -> Bool {
+    if absent.contains(where: { $0.index == index }) { return true }
+    guard isUp(index), let system = plan.system else { return isUp(index) }
+    // The next election would repair a stuck follower, and so hide it from the checks at the end of the run.
+    return system.service(of: index) == .ready && !system.isLagging(index)
+  }
+
+  /// Returns those of the named values that a node reports now.
+  func values(_ names: [String], of index: Int) -> [String: Detail] {
+    var values: [String: Detail] = [:]
+    guard isUp(index) else { return values }
+    if let system = plan.system {
+      for name in names { values[name] = system.value(name, of: index).map(Detail.text) }
+      return values
+    }
+    for (name, value) in processes[index].program.details {
+      if let name = names.first(where: { $0.utf8.elementsEqual(name.bytes) }) { values[name] = value }
+    }
+    return values
+  }
+
+  /// Returns the node that each state selector stands for now.
+  func nodesByState() -> [Selector.State: NodeID] {
+    guard faults.observesCluster else { return [:] }
+    let positions = (0..<plan.nodes).compactMap { index -> (node: NodeID, rank: (UInt64, Int))? in
+      let values = values(ValueName.logPositions, of: index)
+      let position = ValueName.logPositions.lazy.compactMap { values[$0]?.firstNumber }.first
+      // Among nodes with equal logs, the leader counts as ahead.
+      return position.map { (NodeID(UInt32(index)), ($0, leads(index) ? 1 : 0)) }
+    }
+    let latest = faults.leaders.latest
+    let stillLeads = latest.first.map { isUp($0.index) && leads($0.index) } ?? false
+    var nodes: [Selector.State: NodeID] = [:]
+    nodes[.furthestBehind] = positions.min { $0.rank < $1.rank }?.node
+    nodes[.furthestAhead] = positions.max { $0.rank < $1.rank }?.node
+    nodes[.previousLeader] = latest.dropFirst(stillLeads ? 1 : 0).first
+    return nodes
+  }
+}
+
+// MARK: - Sequences
+
+/// A fault that did not begin, because the event for which it waited did not occur in time.
+package struct MissedEvent: Hashable, Sendable {
+  /// The index of the fault in the plan.
+  package let fault: Int
+  /// The time at which the fault stopped waiting.
+  package let at: Instant
+  package let sentence: String
+}
+
+/// Runs the faults that are steps of a sequence. See `PlannedFault.follows`.
+extension Simulation {
+  func hasNextStep(after index: Int) -> Bool { index + 1 < plan.faults.count && plan.faults[index + 1].follows }
+
+  /// Continues the sequence after one of its steps has begun.
+  mutating func continueSequence(after step: FaultTracker.Waiting) {
+    let first = plan.faults[...step.fault].lastIndex { !$0.follows } ?? 0
+    for (position, armed) in faults.armed.enumerated() where armed.awaits(.cluster(.nextStep)) {
+      if (first..<step.fault).contains(armed.fault.fault) { countEvent(forArmedAt: position, on: nil) }
+    }
+    if hasNextStep(after: step.fault) { scheduleStep(step.fault + 1) }
+  }
+
+  private mutating func scheduleStep(_ index: Int) {
+    let delay = plan.faults[index].start - plan.faults[index - 1].start
+    precondition(delay >= .zero, "a step must not be planned before the step that it follows")
+    queue.push(.faultBegins(Int32(index), occurrence: 0), at: now + delay)
+  }
+
+  /// Returns the hosts that a step has singled out. For a link fault, this is the side that is not `others`.
+  func mainTarget(of step: FaultTracker.Waiting, _ found: ResolvedFault) -> [NodeID] {
+    let selectors = step.action.selectors
+    guard let position = selectors.firstIndex(where: { ![.others, .all, .clients].contains($0) }) else {
+      return found.hosts
+    }
+    let sides = found.action.sides
+    if sides.count == selectors.count, !sides[position].isEmpty { return sides[position] }
+    return targets(step.choiceKey).hosts(selectors[position]) ?? found.hosts
+  }
+
+  /// Skips the rest of the episode after a step that did not begin. The next episode starts with the next step that
+  /// waits for `recovered`.
+  mutating func skipEpisode(after index: Int) {
+    guard plan.faults[index].follows || hasNextStep(after: index) else { return }
+    // The events that would end the earlier steps may depend on the skipped ones.
+    let first = plan.faults[...index].lastIndex(where: \.startsEpisode) ?? index
+    for (position, armed) in faults.armed.enumerated() where armed.endedFault != nil && armed.firing == nil {
+      if (first..<index).contains(armed.fault.fault) { fire(armedAt: position, on: nil) }
+    }
+    var last = index
+    while hasNextStep(after: last), !plan.faults[last + 1].startsEpisode { last += 1 }
+    if hasNextStep(after: last) { scheduleStep(last + 1) }
+  }
+
+  /// Limits a fault whose start time depends on the run, so that the cluster has time to recover. Returns nil if it is
+  /// too late for the fault.
+  mutating func limited(_ fault: FaultTracker.Waiting) -> FaultTracker.Waiting? {
+    guard plan.faults[fault.fault].hasOpenStart else { return fault }
+    guard now < plan.healAt else {
+      let sentence = "“\(faults.records[fault.fault].name)” did not begin before heal_at"
+      faults.missedEvents.append(MissedEvent(fault: fault.fault, at: now, sentence: sentence))
+      return nil
+    }
+    var limited = fault
+    // A truncated action could leave a partial change.
+    if !(fault.action.fault is any Action) { limited.until = min(fault.until, plan.healAt) }
+    return limited
+  }
+
+  func missedEvent(of armed: FaultTracker.Armed) -> MissedEvent {
+    let event = armed.trigger.describe { plan.names[$0.index] }
+    let wait = HumanFormat.duration((now - armed.since).count)
+    var sentence = "no fault was triggered \(event): the event did not occur within \(wait)"
+    if let name = armed.trigger.event.valueNames.first, armed.values.values.allSatisfy(\.isEmpty) {
+      sentence += ", and no node reported the value '\(name)'"
+    }
+    return MissedEvent(fault: armed.fault.fault, at: now, sentence: sentence)
+  }
+
+  /// The faults that have missed their events, including those that are still waiting for a cluster event.
+  var missedEvents: [MissedEvent] {
+    let waiting = faults.armed.filter { $0.endedFault == nil && $0.firing == nil && !$0.trigger.event.isInProcess }
+    return faults.missedEvents + waiting.map(missedEvent)
+  }
+}
