@@ -84,7 +84,9 @@ def response(line, action):
     if name in ("reroute", "degrade"):
         shares = observation["link_loss" if name == "reroute" else "dependency_failures"]
         return {
-            "actions": [{"remediation": name, "subject": max(shares, key=shares.get)}] if any(shares.values()) else []
+            "actions": [{"remediation": name, "subject": max(shares, key=shares.get)}]
+            if any(shares.values())
+            else []
         }
     return {"actions": [{"remediation": name}]}
 

@@ -31,7 +31,9 @@ def constant(request):
 def reflex(request):
     """A loop without memory. It adds to `constant` that sick and dead nodes leave service."""
     observation = request["observation"]
-    actions = always_on(observation) + [{"remediation": "quarantine", "subject": name} for name in observation["dead"]]
+    actions = always_on(observation) + [
+        {"remediation": "quarantine", "subject": name} for name in observation["dead"]
+    ]
     has_bad_disk = observation["dependency_failures"].get(request["node"], 0) > 0.5
     if observation["foreign_cpu"] > 0.8 or has_bad_disk or observation["link_excess"] > 0.1:
         actions.append({"remediation": "quarantine"})
@@ -55,7 +57,9 @@ def random_member(request):
     """A cluster loop that applies any remediation to any member in every cycle."""
     members = [name for name, each in request["observation"]["members"].items() if each["role"] != "spare"]
     member, remediation = divmod(request["random"], len(CLUSTER_REMEDIATIONS))
-    return {"actions": [{"remediation": CLUSTER_REMEDIATIONS[remediation], "subject": members[member % len(members)]}]}
+    return {
+        "actions": [{"remediation": CLUSTER_REMEDIATIONS[remediation], "subject": members[member % len(members)]}]
+    }
 
 
 def churn(request):

@@ -19,7 +19,7 @@ struct Suite {
   }
 
   /// Scores are comparable only within one version. It must change whenever a generated scenario does.
-  static let version = 1
+  static let version = 2
   /// The length of every scenario, in seconds.
   static let seconds = 90
   /// The beginning of every generated file.
