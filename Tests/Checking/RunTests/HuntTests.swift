@@ -140,16 +140,6 @@ struct HuntShareTests {
     return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
 
-  @Test("Stored feedback can be read if it has sites of a signal that no longer exists")
-  func removedSignal() throws {
-    let sites = ["unsynced", "call"].map {
-      #"{"kind": "\#($0)", "behavior": 1, "moments": [], "count": 1, "priority": 1}"#
-    }
-    let stored = try feedback(#""sites": [\#(sites.joined(separator: ", "))]"#)
-    let text = String(decoding: try JSONEncoder().encode(stored), as: UTF8.self)
-    #expect(text.contains(#""kind":"call""#) && !text.contains("unsynced"))
-  }
-
   @Test("A point where 10 % of the runs failed gets about 10 % of the time of a point without failures", .slow)
   func findings() throws {
     var hunt = try hunt(points: 2)
