@@ -98,28 +98,30 @@ extension Tree: CustomStringConvertible {
   package typealias Pairs = [(key: String, value: Tree)]
 
   /// The location of values that no file contains.
-  package static let nowhere = FileLocation(file: "")
+  package static let unlocated = FileLocation(file: "")
 
   package var description: String { CanonicalYAML.flow(self) }
 
   /// A keyword or a quantity.
-  package static func plain(_ text: String) -> Tree { Tree(location: nowhere, content: .text(text, plain: true)) }
+  package static func plain(_ text: String) -> Tree { Tree(location: unlocated, content: .text(text, plain: true)) }
   package static func number(_ number: some BinaryInteger) -> Tree { plain(String(number)) }
   package static func duration(_ duration: Nanoseconds) -> Tree { plain(Units.text(duration)) }
   /// Any text, which is written in quotes.
-  package static func string(_ text: String) -> Tree { Tree(location: nowhere, content: .text(text, plain: false)) }
+  package static func string(_ text: String) -> Tree {
+    Tree(location: unlocated, content: .text(text, plain: false))
+  }
   /// A name, which is written in quotes only if it needs them.
   package static func word(_ name: String) -> Tree { CanonicalYAML.isAmbiguous(name) ? string(name) : plain(name) }
-  package static func list(_ elements: [Tree]) -> Tree { Tree(location: nowhere, content: .list(elements)) }
+  package static func list(_ elements: [Tree]) -> Tree { Tree(location: unlocated, content: .list(elements)) }
 
   /// - Parameter quotesKey: whether to write a key in quotes even if it needs none.
   package static func map(_ pairs: Pairs, quoting quotesKey: (String) -> Bool = { _ in false }) -> Tree {
     let entries = pairs.map { key, value in
-      var entry = Entry(key: key, location: nowhere, value: value)
+      var entry = Entry(key: key, location: unlocated, value: value)
       entry.quotesKey = quotesKey(key)
       return entry
     }
-    return Tree(location: nowhere, content: .map(entries))
+    return Tree(location: unlocated, content: .map(entries))
   }
 
   /// A map whose keys are any text, in their sort order.
@@ -138,7 +140,7 @@ extension Tree: CustomStringConvertible {
   }
 
   /// Returns a parsed tree as it would be written. Two trees are then equal if they have the same canonical YAML.
-  package func canonical(at location: FileLocation = Tree.nowhere) -> Tree {
+  package func canonical(at location: FileLocation = Tree.unlocated) -> Tree {
     let content: Content =
       switch self.content {
       case .text where isNull: .text("null", plain: true)

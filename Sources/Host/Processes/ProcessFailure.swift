@@ -114,7 +114,7 @@ package struct RecentOutput: Sendable {
   /// The time before an exit in which any line may give its reason.
   private static let maxAgeOfLastWords = Nanoseconds.milliseconds(1)
   /// The number of lines before the reason for an exit, and after it, that can belong to the same message.
-  private static let maxAdjacentLines = 3
+  private static let maxAdjacentLines = 50
   /// The length of the beginning of a line that is searched for a reason, and quoted.
   private static let maxQuotedLength = 400
 
@@ -137,12 +137,13 @@ package struct RecentOutput: Sendable {
 
   // MARK: Diagnosis
 
-  /// Matches stack trace lines, and lines that only announce an exit.
-  private static let noise = TextPattern(
+  private static let stackTrace = TextPattern(
     known: #"^\s(?!.*\[ERROR\])|^goroutine \d|^created by |^[\w./*()\[\]-]+\(.*\)$|^Traceback |^Node\.js v"#
-      + #"|^note: run with|^#\d+ "#
-      + #"|^exit status |BUG REPORT END|^[0-9a-f]{32,}$|^(?:Aborted|Segmentation fault)|(?i:\b(?:aborting|exiting|shutdown complete)\b[^:]*$)"#
-  )
+      + #"|^note: run with|^#\d+ |^[0-9a-f]{32,}$"#)
+  /// Matches lines that end by announcing an exit.
+  private static let farewell = TextPattern(
+    known: #"^exit status |BUG REPORT END|^(?:Aborted|Segmentation fault)"#
+      + #"|(?i:\b(?:aborting|exiting|shutdown complete)\b[^:]*$)"#)
   /// Matches lines that clearly state why a program terminated.
   private static let certainReason = TextPattern(
     known:
@@ -154,7 +155,14 @@ package struct RecentOutput: Sendable {
     known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)
   /// Matches the beginning of a log record or a stack frame, neither of which continues the line before it.
   private static let newRecord = TextPattern(
-    known: #"^[\d\[{\t]|^[A-Z]\d{4} |^\w+=|^\s+(?:at |from |File |\d+: |#\d)|^stack backtrace"#)
+    known: #"^[\d\[{\t]|^[A-Z]\d{4} |^\w+=|^\s+(?:at |from |File |#\d)|^stack backtrace"#)
+  /// Matches a log record whose level is below that of an error.
+  private static let minorRecord = TextPattern(
+    known:
+      #"^[^a-z]*\b(?:TRACE|DEBUG|INFO|NOTICE|WARN)\b|(?i:(?:^|\[|level\W+)(?:trace|debug|info|note|warn|warning)\b)"#
+  )
+
+  private static func isNoise(_ line: String) -> Bool { stackTrace.matches(line) || farewell.matches(line) }
 
   private func quotation(_ index: Int) -> String { String(lines[index].text.prefix(Self.maxQuotedLength)) }
 
@@ -166,31 +174,32 @@ package struct RecentOutput: Sendable {
   /// line if that is a different one.
   private func reason(since start: Instant) -> [Int] {
     let recent = lines.indices.filter { lines[$0].at >= start }
-    let informative = recent.filter { !Self.noise.matches(quotation($0)) }
+    let informative = recent.filter { !Self.isNoise(quotation($0)) }
     guard let last = informative.last ?? recent.last else { return [] }
     // A long report may follow a clear error message, as after a Redis crash.
     let best =
       informative.last { Self.certainReason.matches(quotation($0)) }
-      ?? informative.suffix(50).last { Self.likelyReason.matches(quotation($0)) }
+      ?? informative.suffix(Self.maxAdjacentLines).last { Self.likelyReason.matches(quotation($0)) }
     guard let best, quotation(best) != quotation(last) else { return [last] }
     return [best, last]
   }
 
-  /// Returns a line, followed by the other lines of its message: the errors that led to it, and its continuation.
-  /// The line alone may say no more than `startup failed` or `panicked at main.rs`.
+  /// Returns a line, followed by the other lines of its message: all errors that were written with it, and its
+  /// continuation. The line alone may say no more than `startup failed` or `panicked at main.rs`.
   private func message(at index: Int) -> [String] {
-    func isAdjacent(_ other: Int) -> Bool {
+    let adjacent = lines.indices.filter { other in
       let pause = lines[max(index, other)].at - lines[min(index, other)].at
-      return pause <= Self.maxAgeOfLastWords && abs(other - index) <= Self.maxAdjacentLines
+      return other != index && pause <= Self.maxAgeOfLastWords && abs(other - index) <= Self.maxAdjacentLines
     }
-    let causes = (lines.startIndex..<index).reversed().prefix {
-      isAdjacent($0) && statesError($0) && !Self.noise.matches(quotation($0))
+    let errors = adjacent.filter {
+      statesError($0) && !Self.minorRecord.matches(quotation($0)) && !Self.stackTrace.matches(quotation($0))
     }
-    let continuation = (index + 1..<lines.endIndex).prefix {
-      let unindented = String(quotation($0).drop(while: \.isWhitespace))
-      return isAdjacent($0) && !Self.newRecord.matches(quotation($0)) && !Self.noise.matches(unindented)
+    let continuation = adjacent.filter { $0 > index }.prefix { other in
+      let line = quotation(other)
+      let unindented = String(line.drop(while: \.isWhitespace))
+      return !Self.newRecord.matches(line) && !Self.minorRecord.matches(line) && !Self.isNoise(unindented)
     }
-    let message = ([index] + Array(causes) + Array(continuation)).map { lines[$0].text }
+    let message = ([index] + errors + continuation).map { lines[$0].text }
     // Retries repeat an error any number of times.
     var seen: Set<[String]> = []
     return message.filter { seen.insert(Symptom.significantWords(in: $0)).inserted }

@@ -16,6 +16,8 @@ package struct Symptom: Hashable, Sendable, Codable {
   ]
   /// Words that are followed by a number that names an error, and does not count something.
   private static let wordsBeforeCodes: Set<String> = ["code", "errno", "signal", "sqlstate", "status"]
+  /// The length of a SQLSTATE. A longer token is more likely the ID of a request.
+  private static let maxCodeLength = 5
   private static let pathPunctuation: Set<Character> = [".", "/", "_"]
   private static let quotationMarks: Set<Character> = ["\"", "'", "`", "“", "”", "‘", "’"]
   /// The checks whose names add nothing to their clues.
@@ -115,7 +117,8 @@ package struct Symptom: Hashable, Sendable, Codable {
     let all = text.split(whereSeparator: separatesWords)
     return zip([""] + all, all).compactMap { previous, token -> String? in
       let word = String(token)
-      if wordsBeforeCodes.contains(String(previous)), word.contains(where: \.isNumber) { return word }
+      let isCode = word.count <= maxCodeLength && word.contains(where: \.isNumber)
+      if isCode, wordsBeforeCodes.contains(String(previous)) { return word }
       let letters = word.filter(\.isLetter)
       if word.count == 1, letters == word, isDelimited(token, in: text) { return word }
       // Any other single letter is usually part of a log format, such as the role of a Redis server.

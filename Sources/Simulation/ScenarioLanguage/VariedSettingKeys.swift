@@ -48,7 +48,7 @@ extension Scenario {
   /// - Throws: the reader's error if a key is unknown or a value is invalid.
   package func setting(_ settings: Tree.Pairs) throws(ScenarioError) -> Scenario {
     var tree = ScenarioWriter.tree(self)
-    for (key, value) in settings { try tree.set(key, at: Tree.nowhere, to: value) }
+    for (key, value) in settings { try tree.set(key, at: Tree.unlocated, to: value) }
     return try ScenarioReader.read(written: tree)
   }
 

@@ -65,6 +65,10 @@ struct SymptomTests {
       "error: " + String(repeating: "while loading ", count: 50) + "%", "error: cannot open a.db\n%",
       "error: cannot open a.db\n  caused by: %", "error: %\nfatal: startup failed",
       "thread 'main' panicked at src/main.rs:5:9:\n%\nnote: run with `RUST_BACKTRACE=1`",
+      "starting up\nFATAL: %, aborting", "Error: startup failed\nCaused by:\n    0: opening the store\n    1: %",
+      "ValueError: %\nThe above exception was the cause\nTraceback (most recent call last):\nRuntimeError: failed",
+      "Exception in thread \"main\" IOException: %\n\tat A.main(A.java:3)\nCaused by: NullPointerException",
+      "level=error msg=\"%\"\nlevel=info msg=closing\nlevel=fatal msg=stopped",
     ])
   func differentMessages(template: String) {
     let ids = ["lock file exists", "data is corrupt"].map { symptom(template.replacing("%", with: $0)).id }
@@ -91,6 +95,8 @@ struct SymptomTests {
       ("7:M cannot read /n1/wal-1.log from 'n1:80'", "9:S cannot read /n2/wal-7.log from 'n2:81'"),
       ("error: attempt 1 failed\nerror: attempt 2 failed", "error: attempt 1 failed"),
       ("Error: closed\n    at read (a.js:1:2)", "Error: closed\n    at write (b.js:3:4)"),
+      ("fatal: data is corrupt", "warn: failed to reach peer\nfatal: data is corrupt\nINFO closing 2 connections"),
+      ("fatal: request failed, code 7f3a9c1e", "fatal: request failed, code 11b0c2d4"),
     ])
   func sameError(first: String, second: String) {
     #expect(symptom(first).id == symptom(second).id)
