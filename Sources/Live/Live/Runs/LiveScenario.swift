@@ -57,7 +57,7 @@ package struct LiveScenario: Sendable {
       differences.append("connections use the timeout and backoff of live nodes")
     }
     if raft.requestWork != nil { differences.append("requests take their real CPU time") }
-    if original.schedule != .plan(.earliest) || original.ties != .sequence {
+    if original.schedule != .earliest || original.ties != .sequence {
       differences.append("the operating system determines the event order")
     }
   }
