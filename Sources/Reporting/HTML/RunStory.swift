@@ -344,7 +344,7 @@ extension RunStory {
         clause: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
     }
     var faults = faultEvents.filter { $0.at <= moment }
-    var others = (highlights + roleEvents + linkEvents() + controlLoopEvents).filter { $0.at <= moment }
+    var others = (highlights + roleEvents + controlLoopEvents).filter { $0.at <= moment }
     var proof: [KeyEvent] = []
     if let explanation = record.explanation, summary.violations.isEmpty {
       // A history that is not linearizable is explained by operations on its key. Events before the first of these
@@ -476,65 +476,5 @@ extension RunStory {
       }
       return collected
     }
-  }
-
-  /// Returns an event for each end of a link with an incident, listing how the link's state changed during the
-  /// incident. These changes may explain why the incident was closed, because a control loop stops measuring a link
-  /// that is declared dead.
-  private func linkEvents() -> [KeyEvent] {
-    let listed = summary.incidents.filter {
-      $0.node != $0.subject && ["link_loss", "link_latency"].contains($0.cause)
-    }
-    guard !listed.isEmpty else { return [] }
-    let verdicts = linkVerdicts(of: Set(listed.flatMap { [[$0.node, $0.subject], [$0.subject, $0.node]] }))
-    return listed.flatMap { incident in
-      [[incident.node, incident.subject], [incident.subject, incident.node]].compactMap { ends -> KeyEvent? in
-        let span = incident.atNS...max(incident.atNS, incident.endNS ?? .max)
-        let checked = (verdicts[ends] ?? []).filter { span.contains($0.at) }
-        guard let first = checked.first, let last = checked.last else { return nil }
-        var text = "\(ends[0]) declares its link to \(ends[1]) \(first.words) of the last 64 hellos lost"
-        for verdict in checked.dropFirst().prefix(3) {
-          text += ", at \(HumanFormat.moment(verdict.at)) \(verdict.words)"
-        }
-        if checked.count > 4 { text += ", and so on, \(checked.count) times until \(HumanFormat.moment(last.at))" }
-        let falls = zip(checked, checked.dropFirst()).filter { $0.isDead && !$1.isDead && $0.lost > $1.lost }
-        if let worst = falls.max(by: { $0.0.lost - $0.1.lost < $1.0.lost - $1.1.lost }) {
-          text += "; while it is considered dead, the loss count falls from \(worst.0.lost) to \(worst.1.lost)"
-        }
-        return KeyEvent(at: first.at, subject: ends[0], clause: text)
-      }
-    }
-  }
-
-  private struct LinkVerdict {
-    let at: Int64
-    let isDead: Bool
-    /// How many of the last 64 hello messages on the link were lost.
-    let lost: Int
-
-    /// A sentence fragment with the link's new state and the number of lost hello messages, such as `dead with 8`.
-    var words: String { "\(isDead ? "dead" : "alive again") with \(lost)" }
-  }
-
-  /// Returns the state changes (alive to dead, or dead to alive) that nodes reported for each of the given links.
-  ///
-  /// - Parameter ends: the links, each given as the names of the observing node and its peer.
-  private func linkVerdicts(of ends: Set<[String]>) -> [[String]: [LinkVerdict]] {
-    guard let trace = record.trace else { return [:] }
-    var verdicts: [[String]: [LinkVerdict]] = [:]
-    var dead: Set<[String]> = []
-    for change in trace.changes(of: ["links"]) {
-      let node = trace.processes[change.process]
-      let links = change.value.split(separator: "; ")
-      for pair in ends where pair[0] == node {
-        let words = links.first { $0.hasPrefix(pair[1] + " ") }?.dropFirst(pair[1].count + 1) ?? "up, nothing lost"
-        let isDead = words.hasPrefix("down")
-        guard isDead != dead.contains(pair) else { continue }
-        if isDead { dead.insert(pair) } else { dead.remove(pair) }
-        let lost = words.split(separator: " ").lazy.compactMap { Int($0) }.first ?? 0
-        verdicts[pair, default: []].append(LinkVerdict(at: change.at, isDead: isDead, lost: lost))
-      }
-    }
-    return verdicts
   }
 }

@@ -219,22 +219,6 @@ struct ReportTests {
     }
   }
 
-  @Test("The HTML report shows when a node declares a lossy link dead, and alive again", .slow)
-  func links() throws {
-    try Tool.within { (directory: String) throws -> Void in
-      let settings = ["duration=2m", "faults.0.for=100s", "expect=[{measure: messages_sent, at_most: 0}]"]
-      try Tool.run(
-        ["run", "\(Tool.root)/Tests/Regressions/F05-thrash-1.yaml", "--out", directory, "--quiet"]
-          + settings.flatMap { ["--set", $0] })
-      let name = try #require(
-        try FileManager.default.contentsOfDirectory(atPath: "\(directory)/f05-thrash-1").first)
-      let page = try Self.page("\(directory)/f05-thrash-1/\(name)")
-      let turn =
-        /n[34] declares its link to n[34] dead with \d+ of the last 64 hellos lost, at [\d.]+.s alive again with \d+/
-      #expect(page.contains(turn))
-    }
-  }
-
   @Test("Sweeps and comparisons have HTML reports", .slow)
   func others() throws {
     try Tool.within { (directory: String) throws -> Void in
