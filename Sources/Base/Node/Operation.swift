@@ -45,7 +45,7 @@ public struct Outcome: Hashable, Sendable {
   public private(set) var value: Value?
   /// The reason why the operation failed or its outcome is unknown.
   public private(set) var error: String?
-  /// What identifies an error that Faultline has worded; nil if `error` is a program's own message.
+  /// What identifies the error regardless of its wording; nil if only the message in `error` does.
   package var errorClues: [Clue]?
   package private(set) var isMismatch = false
   /// The name of the node to which the client chose to send the request.

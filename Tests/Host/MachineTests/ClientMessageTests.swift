@@ -54,6 +54,17 @@ struct ClientMessageTests {
     #expect(try operation(alternative) == operation(usual))
   }
 
+  @Test("An error with a code can be reworded, and an error without one is identified by its words")
+  func errorCodes() throws {
+    func clues(_ fields: String) throws -> [Clue] {
+      try outcome(#"{"type": "fail", \#(fields)}"#, of: Self.put, .workload).clues
+    }
+    let coded = try clues(#""error": "no leader", "code": "no-leader""#)
+    #expect(try coded == clues(#""error": "nobody leads", "code": "no-leader""#))
+    #expect(try coded != clues(#""error": "no leader", "code": "no-quorum""#))
+    #expect(try clues(#""error": "no leader", "code": null"#) != clues(#""error": "nobody leads", "code": null"#))
+  }
+
   @Test("A new value that is a list of two elements is not mistaken for the old and the new value")
   func listComparison() throws {
     let cas = try operation(#""f": "cas", "key": "x", "expected": [1], "value": [1, 2]"#)

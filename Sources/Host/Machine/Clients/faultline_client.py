@@ -13,7 +13,17 @@ import sys
 import zlib
 
 
-class Failed(Exception):
+class ClientError(Exception):
+    """An error in the client's own words. The ID of a finding contains its `code`, if any, instead of its message."""
+
+    code = None
+
+    def __init__(self, *arguments, code=None):
+        super().__init__(*arguments)
+        self.code = code
+
+
+class Failed(ClientError):
     """The operation did not take effect and never will."""
 
 
@@ -89,7 +99,7 @@ class Client:
             old = self.get(key)
             if self.cas(key, old, change(old)):
                 return old
-        raise Conflict("the key keeps changing")
+        raise Conflict("the key keeps changing", code="conflict")
 
     def append(self, key, element):
         self.update(key, lambda old: joined(numbers(old) + [element]))
@@ -114,7 +124,7 @@ class Client:
             # The decision depends only on this transaction, so removing other transactions does not change it.
             period = 0 if self.is_probing else int(self.options.get("rollback_every", 0))
             if period and zlib.crc32(request) % period == 0:
-                raise Conflict("the client has rolled back on purpose")
+                raise Conflict("the client has rolled back on purpose", code="conflict")
         return steps
 
     def transfer(self, source, target, amount, initial):
@@ -213,7 +223,7 @@ class OptimisticClient(Client):
 
     def commit(self):
         if not self.write_if(self.versions, self.written):
-            raise Conflict("a key has changed since it was read")
+            raise Conflict("a key has changed since it was read", code="conflict")
 
     def cas(self, key, old, new):
         while True:
@@ -254,7 +264,13 @@ def joined(elements):
 
 def describe(error):
     text = " ".join(str(error).split())[:200]
-    return text if isinstance(error, Failed) else f"{type(error).__name__}: {text}"
+    return text if isinstance(error, ClientError) else f"{type(error).__name__}: {text}"
+
+
+def error_code(error):
+    """Returns the code of an exception or of one that it wraps, or None if there is none."""
+    own = error.code if isinstance(error, ClientError) else None
+    return own or error.__cause__ and error_code(error.__cause__)
 
 
 def fork_worker():
@@ -268,7 +284,7 @@ def fork_worker():
         code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         if code != -signal.SIGALRM:
             sys.exit(code)
-        print(json.dumps({"type": "info", "error": "timeout"}), flush=True)
+        print(json.dumps({"type": "info", "error": "timeout", "code": "timeout"}), flush=True)
         is_first = False
     return is_first
 
@@ -316,10 +332,11 @@ def serve(kind):
             raise
         except Exception as error:
             client = clients.get(operation["server"])
+            code = error_code(error)
             if client and client.is_conflict(error):
                 error = Conflict(describe(error))
             has_failed = isinstance(error, Failed) or client.is_failure(error)
-            outcome = {"type": "fail" if has_failed else "info", "error": describe(error)}
+            outcome = {"type": "fail" if has_failed else "info", "error": describe(error), "code": code}
             # A built-in client parses only complete, successful responses. A custom client may have parsed an error
             # page, so it exits instead, which makes the run inconclusive.
             if timeout and isinstance(error, ValueError):

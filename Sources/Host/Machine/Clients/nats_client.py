@@ -9,14 +9,10 @@ import json
 import os
 import socket
 
-from faultline_client import Client, serve
+from faultline_client import Client, ClientError, Failed, serve
 
 NO_MESSAGE, WRONG_SEQUENCE = 10037, 10071
 ABSENT = "absent"
-
-
-class Refused(Exception):
-    """The request had no responders."""
 
 
 class NATSClient(Client):
@@ -27,9 +23,6 @@ class NATSClient(Client):
         self.socket.sendall(f'CONNECT {{"verbose": false, "headers": true, "no_responders": true}}\r\nSUB {self.inbox}.* 1\r\n'.encode())
         stream = {"name": "faultline", "subjects": ["key.*"], "storage": "file", "num_replicas": int(self.options.get("replicas", 1))}
         self.request("$JS.API.STREAM.CREATE.faultline", json.dumps(stream))
-
-    def is_failure(self, error):
-        return isinstance(error, Refused)
 
     def request(self, subject, body, header="", allowed=None):
         inbox, headers = f"{self.inbox}.{next(self.numbers)}", f"NATS/1.0\r\n{header}\r\n"
@@ -47,12 +40,12 @@ class NATSClient(Client):
                 if words[1] != inbox:
                     continue
                 if content.startswith(b"NATS/1.0 503"):
-                    raise Refused("no responders")
+                    raise Failed("no responders", code="no-responders")
                 reply = json.loads(content[int(words[-2]) if words[0] == "HMSG" else 0 :])
                 if "error" in reply and reply["error"].get("err_code") != allowed:
                     raise OSError(reply["error"].get("description"))
                 return reply
-        raise ConnectionError("the server has closed the connection")
+        raise ClientError("the server has closed the connection", code="connection-closed")
 
     def message(self, **query):
         message = self.request("$JS.API.STREAM.MSG.GET.faultline", json.dumps(query), allowed=NO_MESSAGE).get("message")

@@ -73,11 +73,11 @@ class RedisClient(OptimisticClient):
             if token:
                 return token
             time.sleep(0.02)
-        raise Conflict("the lock is taken")
+        raise Conflict("the lock is taken", code="lock-is-taken")
 
     def renew(self):
         if not self.call("eval", IF_HELD, 1, "lock", self.name, self.lease):
-            raise Failed("the lease has expired")
+            raise Failed("the lease has expired", code="lease-expired")
 
     def release(self):
         self.call("eval", IF_HELD, 1, "lock", self.name, 0)

@@ -62,14 +62,14 @@ class ZooKeeperClient(OptimisticClient):
     def acquire(self):
         self.lock = self.client.Lock("/lock")
         if not self.lock.acquire(timeout=0.5):
-            raise Conflict("the lock is taken")
+            raise Conflict("the lock is taken", code="lock-is-taken")
         return int(self.lock.node[-10:])
 
     def renew(self):
         try:
             self.client.set(f"/lock/{self.lock.node}", b"")
         except exceptions.NoNodeError:
-            raise Failed("the session has expired") from None
+            raise Failed("the session has expired", code="session-expired") from None
 
     def release(self):
         self.lock.release()

@@ -105,8 +105,10 @@ package struct ClientMessage {
     case .ok:
       if chooser == .workload { try validateResult(of: operation) }
       return try success(of: operation, chosenBy: chooser)
-    case .fail: return Outcome(.fail, error: error)
-    case .info: return Outcome(.info, error: error)
+    case .fail, .info:
+      var outcome = Outcome(kind == .fail ? .fail : .info, error: error)
+      outcome.errorClues = fields["code"]?.text.map { [.name($0)] }
+      return outcome
     case .malformed: throw Self.malformed(operation, error ?? "")
     case .invoke, .violation: throw unexpected("the outcome of the last operation")
     }

@@ -158,7 +158,7 @@ final class LineClient: HostRole {
       var operation = current.operation
       operation.server = current.server
       var outcome = try message.outcome(of: operation, chosenBy: .workload)
-      outcome.errorClues = (process as? InProcessClient)?.lastError?.clues
+      if let client = process as? InProcessClient { outcome.errorClues = client.lastError?.clues }
       end(with: outcome, on: host)
     }
     guard let end = process.end else { return }
