@@ -504,9 +504,10 @@ extension Agent {
   /// Reports the agent's SVID expiry and attestation status to its control loop, and executes the loop's commands.
   mutating func heal(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     guard deployment.settings.hasLoop else { return }
-    // Warn halfway between the latest renewal time and the expiry.
+    // Warn halfway between the latest renewal time and the expiry. A host without a registration entry has only the
+    // agent's own SVID, and can miss a root rotation too.
     let warningFraction = (1 + deployment.settings.renewal.fraction.double) / 2
-    let warning = persisted.workload.map {
+    let warning = (persisted.workload ?? persisted.agentCredential).map {
       $0.svid.validity.notBefore + Int64(Double($0.svid.validity.lifetime) * warningFraction)
     }
     let isAttested = !isRevoked

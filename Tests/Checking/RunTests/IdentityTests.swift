@@ -109,6 +109,17 @@ struct AuthenticatedLinkTests {
         "lockout_time") > 3_600e9)
   }
 
+  @Test("A node that missed a root rotation while it had no registration entry attests again")
+  func rotationWithoutEntry() throws {
+    let faults = """
+      [{at: 1m, entry: {nodes: n1, ttl: none}}, {at: 5m, for: 25m, partition: {groups: [[n1], [spire1, spire2, spire3]]}},
+       {at: 6m, rotate_root: {activate_after: 2m, retire_after: 20m}}, {at: 35m, entry: {nodes: n1, ttl: 20m}}]
+      """
+    let result = try run(
+      "Tests/Scenarios/identity/root-rotation-partitioned", ("faults", faults), ("cluster.gossip.interval", "1m"))
+    #expect(result.greatest("reattestations") >= 1)
+  }
+
   @Test("Renewal time includes waiting for the renewal of the agent's own SVID", .slow)
   func waitingRenewal() throws {
     #expect(
