@@ -1,8 +1,9 @@
 faultline: 1
 name: collection-by-age
 description: Replicas garbage-collect tombstones by age, as Cassandra does. A member is offline for less than that age, so no deleted key reappears.
-seed: 3
-duration: 80s
+seed: 1
+# Operations end after half of the run, and a tombstone can stay for twice `collect_after`.
+duration: 110s
 cluster:
   nodes: 5
   program: crdt
