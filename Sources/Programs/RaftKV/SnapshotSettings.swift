@@ -6,6 +6,8 @@ import FaultlineRaft
 public struct SnapshotSettings: Hashable, Sendable {
   /// The number of applied entries that triggers a snapshot.
   public var entries: Int
+  /// The number of applied command bytes that triggers a snapshot, even if `entries` is not reached.
+  public var bytes: Int
   /// The zlib compression level, from 1 (fastest) to 9, or 0 for no compression.
   public var level: Int
   /// The CPU time to build a snapshot, during which the server keeps serving requests. If zero, the snapshot is
@@ -14,10 +16,11 @@ public struct SnapshotSettings: Hashable, Sendable {
 
   /// Creates snapshot settings.
   ///
-  /// - Precondition: `entries` is at least 1, and `level` is from 0 to 9.
-  public init(entries: Int = 10_000, level: Int = 1) {
-    precondition(entries >= 1 && (0...9).contains(level))
+  /// - Precondition: `entries` and `bytes` are at least 1, and `level` is from 0 to 9.
+  public init(entries: Int = 10_000, bytes: Int = 64 << 20, level: Int = 1) {
+    precondition(entries >= 1 && bytes >= 1 && (0...9).contains(level))
     self.entries = entries
+    self.bytes = bytes
     self.level = level
   }
 
@@ -26,10 +29,6 @@ public struct SnapshotSettings: Hashable, Sendable {
 
 /// Decides when a snapshot is due, by tracking what a server applied since its last one.
 struct SnapshotTrigger: Hashable, Sendable {
-  /// The number of applied command bytes that triggers a snapshot, even if there are too few entries. It matches the
-  /// default limit on uncommitted data.
-  private static let maxBytes = 64 << 20
-
   /// The last log index that the latest snapshot covers.
   private var last: LogIndex = 0
   private var size = 0
@@ -57,6 +56,6 @@ struct SnapshotTrigger: Hashable, Sendable {
   /// at least the size of that snapshot, so that a large, slowly changing store is not rewritten repeatedly (Raft
   /// dissertation, 5.1.3).
   func isDue(applied: LogIndex, _ settings: SnapshotSettings) -> Bool {
-    (applied - min(applied, last) >= LogIndex(settings.entries) || bytes >= Self.maxBytes) && bytes >= size
+    (applied - min(applied, last) >= LogIndex(settings.entries) || bytes >= settings.bytes) && bytes >= size
   }
 }

@@ -114,7 +114,7 @@ extension HostileInput {
     .init(
       "a snapshot's setting that there is not",
       cluster("{nodes: 3, raft: {snapshots: {trailing: 5}}}"),
-      "4:40: unknown key 'trailing' in cluster.raft.snapshots; expected entries, keep, chunk_size, in_flight, compression or build_time"
+      "4:40: unknown key 'trailing' in cluster.raft.snapshots; expected entries, size, keep, chunk_size, in_flight, compression or build_time"
     ),
     .init(
       "a wire version that is not spoken yet",

@@ -220,8 +220,8 @@ import Testing
     #expect(try raft("reads: 9")?.snapshots == .standard && raft("snapshots: on")?.snapshots == .standard)
     #expect(try raft("snapshots: off")?.snapshots == nil)
     let told = try raft(
-      "snapshots: {entries: 7, keep: 0, chunk_size: 64B, in_flight: 1KiB, compression: 0}")
-    #expect(told?.snapshots == SnapshotSettings(entries: 7, level: 0))
+      "snapshots: {entries: 7, size: 3KiB, keep: 0, chunk_size: 64B, in_flight: 1KiB, compression: 0}")
+    #expect(told?.snapshots == SnapshotSettings(entries: 7, bytes: 3_072, level: 0))
     #expect(told?.rules.limits.trailing == 0 && told?.rules.limits.snapshotChunkBytes == 64)
     #expect(told?.rules.limits.snapshotBytesInFlight == 1_024 && told?.randomizesSnapshots == false)
     // Randomization includes the snapshot settings, unless they are set explicitly.
@@ -308,7 +308,7 @@ import Testing
             backoff: false
             replicate: true
             randomize: false
-            snapshots: {entries: 10000, keep: 5000, chunk_size: 256KiB, in_flight: 1MiB, compression: 1}
+            snapshots: {entries: 10000, size: 64MiB, keep: 5000, chunk_size: 256KiB, in_flight: 1MiB, compression: 1}
             sessions: 1024
           restart_after: 1s
         network:

@@ -191,6 +191,9 @@ extension RaftSettings {
       "entries", \.snapshots!.entries, .integer(1...1_000_000_000),
       "The number of applied entries after which a server takes a snapshot.")
     Key(
+      "size", \.snapshots!.bytes, .limit,
+      "The total size of applied commands that triggers a snapshot, even if `entries` is not reached.")
+    Key(
       "keep", \.rules.limits.trailing, .integer(0...1_000_000_000),
       "The number of entries that stay in the log after a snapshot, for followers that are slightly behind.")
     Key(
