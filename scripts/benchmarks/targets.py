@@ -141,6 +141,10 @@ def scenarios(out):
     (out / "mesh.yaml").write_text(MESH)
     for name in ["old", "new"]:
         output(*in_release(name, ["./faultline", "--version"]), directory=out / name)
+        shutil.copytree(out / "old/scenarios", out / name / ".build/inputs", dirs_exist_ok=True)
+    # Both builds run the scenarios of the old commit, which has other names for two keys.
+    for path in out.glob("new/.build/inputs/hunt/*.yaml"):
+        path.write_text(path.read_text().replace("randomise:", "randomize:").replace("piece:", "chunk_size:"))
     core = str(max(os.sched_getaffinity(0)))
     run = [
         "taskset",
@@ -154,9 +158,7 @@ def scenarios(out):
         "--no-trace",
         "--no-metrics",
     ]
-    figures = {
-        name: against_old(out, *run, f"../old/scenarios/{name}", "--seeds=1..8") for name in ["hunt", "crdt"]
-    }
+    figures = {name: against_old(out, *run, f".build/inputs/{name}", "--seeds=1..8") for name in ["hunt", "crdt"]}
     return figures | {"mesh": against_old(out, *run, "../mesh.yaml")}
 
 

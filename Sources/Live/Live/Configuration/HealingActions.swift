@@ -1,6 +1,6 @@
 #if Live
-import FaultlineControlLoop
 import FaultlineConfiguration
+import FaultlineControlLoop
 import FaultlineSystem
 
 /// The commands for the remediations that a node cannot carry out by itself. A restart needs one because a process

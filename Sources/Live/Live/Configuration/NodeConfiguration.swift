@@ -1,8 +1,8 @@
 #if Live
+import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
-import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineRecordings

@@ -1,6 +1,6 @@
 #if Live
-import FaultlineIdentity
 import FaultlineConfiguration
+import FaultlineIdentity
 import Foundation
 import NIOSSL
 import Synchronization

@@ -38,7 +38,7 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
       let status = Int(response.status.code)
       let responseBody = try await response.body.collect(upTo: 4 << 20)
       // An error response may be protobuf, whose control characters must not reach the terminal.
-      let bytes = responseBody.readableBytesView.filter { (200..<300).contains(status) || $0 >= 32 }
+      let bytes = Array(responseBody.readableBytesView).filter { (200..<300).contains(status) || $0 >= 32 }
       return exporter.read(status: status, retryAfter: response.headers["retry-after"].first, bytes)
     } catch {
       return .failed(LiveError(error).message, isTemporary: true)

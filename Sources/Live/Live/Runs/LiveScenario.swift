@@ -1,6 +1,6 @@
 #if Live
-import FaultlineEngine
 import FaultlineConfiguration
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarios
