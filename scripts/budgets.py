@@ -16,9 +16,9 @@ from scenario_keys import unset_keys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 CEILINGS = pathlib.Path(".ci/budgets.toml")
-# A test keeps the tables of this page equal to the output of `faultline schema --tables`.
+# A test keeps the key tables of all pages equal to the output of `faultline schema --tables`.
 KEY_REFERENCE = pathlib.Path("docs/reference/scenarios.md")
-KEY_TABLE = re.compile(r"<!-- keys of \w+ -->\n.*\n.*\n((?:\|.*\n)*)")
+KEY_TABLE = re.compile(r"<!-- keys of [\w.]+ -->\n.*\n.*\n((?:\|.*\n)*)")
 
 
 def text_files(root):
@@ -33,9 +33,11 @@ def measure(files):
         pages = [text for path, text in files.items() if path.parts[0] == directory and path.suffix == ".md"]
         return sum(len(page.split()) for page in pages)
 
+    keys = {path: sum(rows.count("\n") for rows in KEY_TABLE.findall(text)) for path, text in files.items()}
     return {
         "source_lines": sum(text.count("\n") for path, text in files.items() if path.parts[0] == "Sources"),
-        "scenario_keys": sum(rows.count("\n") for rows in KEY_TABLE.findall(files[KEY_REFERENCE])),
+        "scenario_keys": keys.pop(KEY_REFERENCE),
+        "other_keys": sum(count for path, count in keys.items() if path.parts[0] == "docs"),
         "docs_words": words("docs"),
         "results_words": words("results"),
     }

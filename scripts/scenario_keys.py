@@ -152,7 +152,8 @@ def python_paths(node, parent=()):
 
 def file_paths(file, text):
     """Returns the paths that a file sets, and whether they may lack their beginning."""
-    if file.suffix in (".yaml", ".yml"):
+    # Only the configuration files of other tools end in `.yml`.
+    if file.suffix == ".yaml":
         return yaml_paths(text), False
     if not {"Tests", "scripts"} & set(file.parts):
         return [], False

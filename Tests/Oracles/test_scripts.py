@@ -122,7 +122,7 @@ SCHEMA = keys(cluster=keys(raft=keys(timeout={}), mesh=keys(timeout={})))
 KEY_TABLE = "<!-- keys of cluster -->\n| key |\n|---|\n| `raft` |\n"
 # A repository that is exactly at its ceilings.
 REPOSITORY = {
-    ".ci/budgets.toml": "source_lines = 2\nscenario_keys = 1\ndocs_words = 14\nresults_words = 2\n",
+    ".ci/budgets.toml": "source_lines = 2\nscenario_keys = 1\nother_keys = 0\ndocs_words = 14\nresults_words = 2\n",
     "Sources/A/a.swift": "one\ntwo\n",
     "Sources/profile": "\0\n\n\n",
     "docs/reference/scenarios.md": KEY_TABLE,
@@ -159,6 +159,7 @@ def test_a_repository_at_its_ceilings_is_within_its_budgets(tmp_path):
             {"docs/reference/scenarios.md": KEY_TABLE + "|`mesh`|\n", "docs/a.md": ""},
             "scenario_keys: 2 of at most 1",
         ),
+        ({"docs/reference/scenarios.md": "", "docs/a.md": KEY_TABLE}, "other_keys: 1 of at most 0"),
         ({"docs/guide/b.md": "more"}, "docs_words: 15 of at most 14"),
         ({"results/a.md": "one two three"}, "results_words: 3 of at most 2"),
     ],
@@ -181,6 +182,7 @@ def test_each_excess_fails_the_budgets(tmp_path, changes, failure):
         ("Tests/a.swift", '// "cluster.raft.timeout=1s"', False),
         ("Tests/a.py", 'assert "cluster.raft.timeout" in text', False),
         ("Sources/a.swift", 'run("cluster.raft.timeout=1s")', False),
+        ("mkdocs.yml", "cluster: {raft: {timeout: 1s}}", False),
         ("README.md", "cluster: {raft: {timeout: 1s}}", False),
     ],
 )
