@@ -125,6 +125,24 @@ struct EpisodeTests {
     #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml).prefix(1) == [])
   }
 
+  @Test("A role that repeats the cluster's setting keeps it when a hunt varies the cluster's")
+  func pinnedSetting() throws {
+    func scenario(mode: String) throws -> Scenario {
+      let text = """
+        faultline: 1
+        name: pinned
+        duration: 2s
+        cluster:
+          program: server
+          roles: {db: {count: 2, server: {environment: {MODE: safe}}}, web: {count: 2}}
+          server: {command: sleep infinity, environment: {MODE: \(mode)}}
+        """
+      return try ScenarioReader.read(text: text, file: "pinned.yaml")
+    }
+    let varied = try scenario(mode: "safe").setting([("cluster.server.environment.MODE", .plain("fast"))])
+    #expect(try ScenarioWriter.yaml(varied) == ScenarioWriter.yaml(scenario(mode: "fast")))
+  }
+
   @Test("Most runs begin with a durable first start, unless an experiment changes the odds")
   func durableStart() throws {
     let runs = try runs(expecting: "[linearizable]")

@@ -40,6 +40,8 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   var usesNameServer = false
   /// Per-node overrides, keyed by node index.
   var overrides: [Int: Program] = [:]
+  /// The keys that each node sets to the cluster's value. The node keeps that value if a hunt varies the cluster's.
+  var pinnedKeys: [Int: [String]] = [:]
   package internal(set) var variantNames: [String] = []
   var variants: [Variant] = []
 
@@ -112,6 +114,10 @@ extension ServerSettings: ProcessSettings {
     if directory.isEmpty { directory = absolutePath(".", in: field.value.location.directory) }
     let settings = try Program.keys(nodes).read(field, over: program)
     overrides[node.index] = settings == program ? nil : settings
+    let pinned = Program.keys(nodes).keys.filter {
+      field.inner($0.name) != nil && $0.value(settings) != nil && $0.value(settings) == $0.value(program)
+    }
+    pinnedKeys[node.index] = pinned.isEmpty ? nil : pinned.map(\.name)
     var earlier = Set(settings.dependencies.keys)
     for _ in nodes {
       earlier.formUnion(earlier.compactMap(nodes.firstIndex).flatMap { program(of: $0).dependencies.keys })
@@ -148,10 +154,11 @@ extension ServerSettings: ProcessSettings {
   }
 
   package func written(ofNode node: NodeID) -> Tree.Pairs {
-    let keys = Program.keys(nodes).keys.map {
-      (name: $0.name, overrides: $0.value(program(of: node.index)), fallback: $0.value(program))
+    Program.keys(nodes).keys.compactMap { key in
+      guard let value = key.value(program(of: node.index)) else { return nil }
+      let isPinned = pinnedKeys[node.index]?.contains(key.name) == true
+      return isPinned || value != key.value(program) ? (key.name, value) : nil
     }
-    return keys.compactMap { key in key.overrides.flatMap { $0 == key.fallback ? nil : (key.name, $0) } }
   }
 
   package func written(ofVariant index: Int) -> Tree.Pairs {
