@@ -153,9 +153,8 @@ package struct RecentOutput: Sendable {
   )
   private static let likelyReason = TextPattern(
     known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)
-  /// Matches the beginning of a log record or a stack frame, neither of which continues the line before it.
-  private static let newRecord = TextPattern(
-    known: #"^[\d\[{\t]|^[A-Z]\d{4} |^\w+=|^\s+(?:at |from |File |#\d)|^stack backtrace"#)
+  /// Matches the stack frames that only their indentation tells from a message, and the title of Rust's stack trace.
+  private static let indentedFrame = TextPattern(known: #"^\t|^\s+(?:at |from |File )|^stack backtrace"#)
   /// Matches a log record whose level is below that of an error.
   private static let minorRecord = TextPattern(
     known:
@@ -164,10 +163,18 @@ package struct RecentOutput: Sendable {
 
   private static func isNoise(_ line: String) -> Bool { stackTrace.matches(line) || farewell.matches(line) }
 
+  private static func isFrame(_ line: String) -> Bool {
+    indentedFrame.matches(line) || stackTrace.matches(String(line.drop(while: \.isWhitespace)))
+  }
+
   private func quotation(_ index: Int) -> String { String(lines[index].text.prefix(Self.maxQuotedLength)) }
 
   private func statesError(_ index: Int) -> Bool {
     Self.certainReason.matches(quotation(index)) || Self.likelyReason.matches(quotation(index))
+  }
+
+  private func areAdjacent(_ one: Int, _ other: Int) -> Bool {
+    lines[max(one, other)].at - lines[min(one, other)].at <= Self.maxAgeOfLastWords
   }
 
   /// Returns the index of the line that most likely explains why the process terminated, followed by that of the last
@@ -184,25 +191,27 @@ package struct RecentOutput: Sendable {
     return [best, last]
   }
 
-  /// Returns a line, followed by the other lines of its message: all errors that were written with it, and its
-  /// continuation. The line alone may say no more than `startup failed` or `panicked at main.rs`.
+  /// Returns a line, the errors that were written with it, and the program's words after it. The line alone may say no
+  /// more than `startup failed` or `panicked at main.rs`, and is only a guess at the reason.
   private func message(at index: Int) -> [String] {
-    let adjacent = lines.indices.filter { other in
-      let pause = lines[max(index, other)].at - lines[min(index, other)].at
-      return other != index && pause <= Self.maxAgeOfLastWords && abs(other - index) <= Self.maxAdjacentLines
+    let near = lines.indices.filter { $0 != index && abs($0 - index) <= Self.maxAdjacentLines }
+    let errors = near.filter {
+      areAdjacent($0, index) && statesError($0) && !Self.stackTrace.matches(quotation($0))
     }
-    let errors = adjacent.filter {
-      statesError($0) && !Self.minorRecord.matches(quotation($0)) && !Self.stackTrace.matches(quotation($0))
-    }
-    let continuation = adjacent.filter { $0 > index }.prefix { other in
-      let line = quotation(other)
-      let unindented = String(line.drop(while: \.isWhitespace))
-      return !Self.newRecord.matches(line) && !Self.minorRecord.matches(line) && !Self.isNoise(unindented)
-    }
-    let message = ([index] + errors + continuation).map { lines[$0].text }
+    let later = near.filter { $0 > index && (areAdjacent($0, index) || areAdjacent($0, lines.endIndex - 1)) }
+    let others = errors + later.prefix { !Self.isFrame(quotation($0)) }
+    let message = ([index] + others.filter { !Self.minorRecord.matches(quotation($0)) }).map { lines[$0].text }
     // Retries repeat an error any number of times.
     var seen: Set<[String]> = []
     return message.filter { seen.insert(Symptom.significantWords(in: $0)).inserted }
+  }
+
+  private static func clue(in line: String) -> Clue {
+    // glibc prints the source of an assertion, after a file and a function that a refactoring changes.
+    guard let start = line.firstRange(of: "Assertion `")?.lowerBound,
+      let end = line[start...].firstRange(of: "' failed")?.upperBound
+    else { return .message(line) }
+    return .name(String(line[start..<end]))
   }
 
   /// Hints to show when a program's error message matches `pattern`. `limit` names the Faultline limitation that
@@ -288,7 +297,7 @@ package struct RecentOutput: Sendable {
           + reason.map { "“\(quotation($0))”" }.joined(separator: ", and finally "))
       // Only an exit and an abort are deliberate. Before other signals, the last line of output is arbitrary.
       let isDeliberate = if case .signal(let number) = ending { number == SIGABRT } else { true }
-      if isDeliberate { clues += message(at: best).map { isRelated ? Clue.message($0) : .earlierMessage($0) } }
+      if isDeliberate { clues += message(at: best).map { isRelated ? Self.clue(in: $0) : .earlierMessage($0) } }
     }
     var limit: String?
     if let rejected, rejected.isRecent {

@@ -111,8 +111,6 @@ package struct Symptom: Hashable, Sendable, Codable {
 
   /// Returns the words of a message without those that differ between occurrences, such as times, counts and hashes.
   package static func significantWords(in message: String) -> [String] {
-    // glibc prints the source of an assertion, after a file and a function that a refactoring changes.
-    if let assertion = message.firstRange(of: "Assertion `") { return words(in: message[assertion.lowerBound...]) }
     let text = message.lowercased()
     let all = text.split(whereSeparator: separatesWords)
     return zip([""] + all, all).compactMap { previous, token -> String? in
@@ -123,8 +121,10 @@ package struct Symptom: Hashable, Sendable, Codable {
       if word.count == 1, letters == word, isDelimited(token, in: text) { return word }
       // Any other single letter is usually part of a log format, such as the role of a Redis server.
       guard letters.count > 1, !ignoredWords.contains(letters) else { return nil }
-      // `crc32` and `node2` are names with a number, unlike `15ms` and `fe80`. Chinese has no spaces around numbers.
-      let isName = word.hasPrefix(letters) && letters.count > 2 && !letters.allSatisfy(\.isHexDigit)
+      // `node2` and `utf8error` are names with a number, unlike `15ms`, `0xfeed` and random tokens with several numbers.
+      // Chinese has no spaces around numbers.
+      let isHexadecimal = letters.allSatisfy { $0.isHexDigit || $0 == "x" }
+      let isName = word.split(whereSeparator: \.isLetter).count == 1 && letters.count > 2 && !isHexadecimal
       return letters == word || isName || !letters.allSatisfy(\.isASCII) ? letters : nil
     }
   }

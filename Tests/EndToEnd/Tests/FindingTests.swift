@@ -291,7 +291,7 @@ struct FindingTests {
       try Tool.run(
         ["crashes", "store.yaml", "--shard", "\(shard)/2", "--out", "s\(shard)"] + options, in: project.directory)
     }
-    let id = "sigabrt-assertion-count-sizeof-record-failed"
+    let id = "sigabrt-assertion-count-sizeof-record-failed-c0195b72"
     #expect(try project.states("merge", "s1", "s2", "--out", "out") == (1, [id: "new"]))
     #expect(try project.states("results", "out") == (1, [id: "new"]))
     #expect(try Tool.run("export", "out", "--csv", "csv", in: project.directory).status == 0)

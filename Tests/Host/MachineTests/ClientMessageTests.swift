@@ -62,7 +62,10 @@ struct ClientMessageTests {
     let coded = try clues(#""error": "no leader", "code": "no-leader""#)
     #expect(try coded == clues(#""error": "nobody leads", "code": "no-leader""#))
     #expect(try coded != clues(#""error": "no leader", "code": "no-quorum""#))
-    #expect(try clues(#""error": "no leader", "code": null"#) != clues(#""error": "nobody leads", "code": null"#))
+    #expect(try clues(#""code": 14"#) != clues(#""code": 15"#))
+    for none in [#""code": null"#, #""code": """#] {
+      #expect(try clues(#""error": "no leader", \#(none)"#) != clues(#""error": "nobody leads", \#(none)"#))
+    }
   }
 
   @Test("A new value that is a list of two elements is not mistaken for the old and the new value")

@@ -9,13 +9,16 @@ struct SymptomTests {
   private let abort = ProcessEnd.killed(signal: 6)
   private let segmentationFault = ProcessEnd.killed(signal: 11)
 
-  /// Returns the symptom of a program that wrote the lines of `text` at once, and ended after `pause`.
+  /// Returns the symptom of a program that wrote the lines of `text`, and ended after `pause`. It writes them at
+  /// once, except that `…` stands for 200 ms of silence.
   private func symptom(
     _ text: String, _ end: ProcessEnd = .exited(1), pause: Nanoseconds = .zero, wording: String = ""
   ) -> Symptom {
     var output = RecentOutput()
-    let time = Instant.zero + .seconds(10)
-    for line in text.split(separator: "\n") { output.append(String(line), at: time) }
+    var time = Instant.zero + .seconds(10)
+    for line in text.split(separator: "\n") {
+      if line == "…" { time = time + .milliseconds(200) } else { output.append(String(line), at: time) }
+    }
     let failure = output.failure(
       after: end, and: nil, subject: wording, remarks: [wording], isIsolated: false, at: time + pause)
     return Symptom("process-runs", failure.clues)
@@ -49,7 +52,7 @@ struct SymptomTests {
     let ids = ["a.c:12: load", "b.c:40: recover"].map {
       symptom("store: \($0): Assertion `end > start' failed.", abort).id
     }
-    #expect(ids == ["sigabrt-assertion-end-start-failed", "sigabrt-assertion-end-start-failed"])
+    #expect(ids[0] == ids[1] && ids[0].hasPrefix("sigabrt-assertion-end-start-failed"))
   }
 
   @Test("Long messages that begin alike have different IDs")
@@ -69,6 +72,10 @@ struct SymptomTests {
       "ValueError: %\nThe above exception was the cause\nTraceback (most recent call last):\nRuntimeError: failed",
       "Exception in thread \"main\" IOException: %\n\tat A.main(A.java:3)\nCaused by: NullPointerException",
       "level=error msg=\"%\"\nlevel=info msg=closing\nlevel=fatal msg=stopped",
+      "opening the store\n…\nERROR: %, exiting", "WARN cannot reach a peer\n…\ndb: %",
+      "cannot reach a peer\n…\ndb: %",
+      "INFO opening the store\n…\n  × %", "thread 'main' panicked at src/main.rs:5:9:\n[wal] index=4 %",
+      "00:00:01 ERROR startup failed\n00:00:01 CRITICAL %",
     ])
   func differentMessages(template: String) {
     let ids = ["lock file exists", "data is corrupt"].map { symptom(template.replacing("%", with: $0)).id }
@@ -81,7 +88,8 @@ struct SymptomTests {
       ("worker ended with exit code 3", "worker ended with exit code 4"), ("crc32 mismatch", "sha256 mismatch"),
       ("TransactionCoordinatorFencedError", "TransactionCoordinatorFencingError"), ("记录17损坏", "记录17丢失"),
       ("Assertion `n > 0' failed.", "Assertion `i < n' failed."), ("cannot open a.db", "cannot open b.db"),
-      ("no table 'x'", "no table 'y'"),
+      ("no table 'x'", "no table 'y'"), ("Assertion `n < max' failed.", "Assertion `n > max' failed."),
+      ("error: Utf8Error", "error: Base64Error"), ("error: \u{1B}[31mLocked", "error: \u{1B}[31mCorrupt"),
     ])
   func differentWords(first: String, second: String) {
     #expect(symptom(first).id != symptom(second).id)
@@ -97,6 +105,8 @@ struct SymptomTests {
       ("Error: closed\n    at read (a.js:1:2)", "Error: closed\n    at write (b.js:3:4)"),
       ("fatal: data is corrupt", "warn: failed to reach peer\nfatal: data is corrupt\nINFO closing 2 connections"),
       ("fatal: request failed, code 7f3a9c1e", "fatal: request failed, code 11b0c2d4"),
+      ("bad address 0xfeed", "bad address 0x7f3a"), ("bad session Xk3fQz9w", "bad session p0Lm2Rtv"),
+      ("Assertion `ok' failed, pid 41", "Assertion `ok' failed, pid 42"),
     ])
   func sameError(first: String, second: String) {
     #expect(symptom(first).id == symptom(second).id)

@@ -20,7 +20,7 @@ class ClientError(Exception):
 
     def __init__(self, *arguments, code=None):
         super().__init__(*arguments)
-        self.code = code
+        self.code = code or self.code
 
 
 class Failed(ClientError):

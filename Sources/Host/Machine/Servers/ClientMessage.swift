@@ -107,7 +107,7 @@ package struct ClientMessage {
       return try success(of: operation, chosenBy: chooser)
     case .fail, .info:
       var outcome = Outcome(kind == .fail ? .fail : .info, error: error)
-      outcome.errorClues = fields["code"]?.text.map { [.name($0)] }
+      if let code = fields["code"], code != .null, code != .text("") { outcome.errorClues = [.name("\(code)")] }
       return outcome
     case .malformed: throw Self.malformed(operation, error ?? "")
     case .invoke, .violation: throw unexpected("the outcome of the last operation")
