@@ -113,7 +113,7 @@ package struct RecentOutput: Sendable {
   private static let maxAgeAtCrash = Nanoseconds.milliseconds(500)
   /// The time before an exit in which any line may give its reason.
   private static let maxAgeOfLastWords = Nanoseconds.milliseconds(1)
-  /// The number of lines before the reason for an exit, and after it, that can belong to the same message.
+  /// The number of last lines that are searched for a likely reason, and of the lines that can continue a reason.
   private static let maxAdjacentLines = 50
   /// The length of the beginning of a line that is searched for a reason, and quoted.
   private static let maxQuotedLength = 400
@@ -138,8 +138,8 @@ package struct RecentOutput: Sendable {
   // MARK: Diagnosis
 
   private static let stackTrace = TextPattern(
-    known: #"^\s(?!.*\[ERROR\])|^goroutine \d|^created by |^[\w./*()\[\]-]+\(.*\)$|^Traceback |^Node\.js v"#
-      + #"|^note: run with|^#\d+ |^[0-9a-f]{32,}$"#)
+    known: #"^\s(?!.*\[ERROR\])|^goroutine \d|^created by |^[\w./*()\[\]-]+\([\da-fx{}?,._ ]*\)$|^Traceback "#
+      + #"|^Node\.js v|^note: run with|^#\d+ |^[0-9a-f]{32,}$"#)
   /// Matches lines that end by announcing an exit.
   private static let farewell = TextPattern(
     known: #"^exit status |BUG REPORT END|^(?:Aborted|Segmentation fault)"#
@@ -148,13 +148,14 @@ package struct RecentOutput: Sendable {
   private static let certainReason = TextPattern(
     known:
       #"^panic: |^fatal error: |^Caused by: |^Exception in thread |^[\w.$]*(?:Error|Exception)\b|panicked at |crashed by signal"#
-      + #"|\([A-Z][\w:]*(?:Error|Exception|Errno::\w+)\)$|\bFATAL\b|\bPANIC\b|"level":"(?:fatal|panic)"|Assertion .* failed"#
-      + "|Failing assertion"
+      + #"|\([A-Z][\w:]*(?:Error|Exception|Errno::\w+)\)$|\bFATAL\b|\bPANIC\b|"level":"(?:fatal|panic)""#
+      + "|Assertion .* failed|ASSERTION FAILED|Failing assertion"
   )
   private static let likelyReason = TextPattern(
-    known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)
+    known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#
+      + #"|(?-i:\w(?:Error|Exception):)"#)
   /// Matches the stack frames that only their indentation tells from a message, and the title of Rust's stack trace.
-  private static let indentedFrame = TextPattern(known: #"^\t|^\s+(?:at |from |File )|^stack backtrace"#)
+  private static let indentedFrame = TextPattern(known: #"^\t\S+:\d|^\s+(?:at |from |File )|^stack backtrace"#)
   /// Matches a log record whose level is below that of an error.
   private static let minorRecord = TextPattern(
     known:
@@ -163,8 +164,9 @@ package struct RecentOutput: Sendable {
 
   private static func isNoise(_ line: String) -> Bool { stackTrace.matches(line) || farewell.matches(line) }
 
-  private static func isFrame(_ line: String) -> Bool {
-    indentedFrame.matches(line) || stackTrace.matches(String(line.drop(while: \.isWhitespace)))
+  private func isFrame(_ index: Int) -> Bool {
+    let line = quotation(index)
+    return Self.indentedFrame.matches(line) || Self.stackTrace.matches(String(line.drop(while: \.isWhitespace)))
   }
 
   private func quotation(_ index: Int) -> String { String(lines[index].text.prefix(Self.maxQuotedLength)) }
@@ -191,16 +193,14 @@ package struct RecentOutput: Sendable {
     return [best, last]
   }
 
-  /// Returns a line, the errors that were written with it, and the program's words after it. The line alone may say no
-  /// more than `startup failed` or `panicked at main.rs`, and is only a guess at the reason.
-  private func message(at index: Int) -> [String] {
-    let near = lines.indices.filter { $0 != index && abs($0 - index) <= Self.maxAdjacentLines }
-    let errors = near.filter {
-      areAdjacent($0, index) && statesError($0) && !Self.stackTrace.matches(quotation($0))
-    }
-    let later = near.filter { $0 > index && (areAdjacent($0, index) || areAdjacent($0, lines.endIndex - 1)) }
-    let others = errors + later.prefix { !Self.isFrame(quotation($0)) }
-    let message = ([index] + others.filter { !Self.minorRecord.matches(quotation($0)) }).map { lines[$0].text }
+  /// Returns the lines that identify an exit, because `reason` is only a guess, and may say no more than `startup
+  /// failed`. Of the lines that were written with the reason or last, they are the errors and the reason's continuation.
+  private func message(around reason: [Int]) -> [String] {
+    let related = lines.indices.filter { areAdjacent($0, reason[0]) || areAdjacent($0, lines.endIndex - 1) }
+    let errors = related.filter { statesError($0) && !isFrame($0) }
+    let continuation = related.filter { $0 > reason[0] }.prefix(Self.maxAdjacentLines).prefix { !isFrame($0) }
+    let others = errors + continuation + reason.filter(related.contains)
+    let message = ([reason[0]] + others.filter { !Self.minorRecord.matches(quotation($0)) }).map { lines[$0].text }
     // Retries repeat an error any number of times.
     var seen: Set<[String]> = []
     return message.filter { seen.insert(Symptom.significantWords(in: $0)).inserted }
@@ -297,7 +297,9 @@ package struct RecentOutput: Sendable {
           + reason.map { "“\(quotation($0))”" }.joined(separator: ", and finally "))
       // Only an exit and an abort are deliberate. Before other signals, the last line of output is arbitrary.
       let isDeliberate = if case .signal(let number) = ending { number == SIGABRT } else { true }
-      if isDeliberate { clues += message(at: best).map { isRelated ? Self.clue(in: $0) : .earlierMessage($0) } }
+      if isDeliberate {
+        clues += message(around: reason).map { isRelated ? Self.clue(in: $0) : .earlierMessage($0) }
+      }
     }
     var limit: String?
     if let rejected, rejected.isRecent {

@@ -122,10 +122,11 @@ package struct Symptom: Hashable, Sendable, Codable {
       // Any other single letter is usually part of a log format, such as the role of a Redis server.
       guard letters.count > 1, !ignoredWords.contains(letters) else { return nil }
       // `node2` and `utf8error` are names with a number, unlike `15ms`, `0xfeed` and random tokens with several numbers.
-      // Chinese has no spaces around numbers.
       let isHexadecimal = letters.allSatisfy { $0.isHexDigit || $0 == "x" }
       let isName = word.split(whereSeparator: \.isLetter).count == 1 && letters.count > 2 && !isHexadecimal
-      return letters == word || isName || !letters.allSatisfy(\.isASCII) ? letters : nil
+      // Chinese has no spaces around numbers.
+      let isIdeographic = letters.unicodeScalars.contains(where: \.properties.isIdeographic)
+      return letters == word || isName || isIdeographic ? letters : nil
     }
   }
 }

@@ -76,6 +76,11 @@ struct SymptomTests {
       "cannot reach a peer\n…\ndb: %",
       "INFO opening the store\n…\n  × %", "thread 'main' panicked at src/main.rs:5:9:\n[wal] index=4 %",
       "00:00:01 ERROR startup failed\n00:00:01 CRITICAL %",
+      "OSError: refused\n…\nTraceback (most recent call last):\n  File \"a.py\", line 3\n__main__.Stop: %",
+      "  + Exception Group Traceback (most recent call last):\n    | ValueError: %\n    +--------",
+      "Error: cannot open\n    at open (a.js:1:2) {\n  [cause]: Error: %\n}", "1 error occurred:\n\t* %",
+      "opening the store\nKeyError('%')",
+      "# === ASSERTION FAILED ===\n# ==> '%' is not true\n" + String(repeating: "uptime:1\n", count: 99) + "failed",
     ])
   func differentMessages(template: String) {
     let ids = ["lock file exists", "data is corrupt"].map { symptom(template.replacing("%", with: $0)).id }
@@ -107,6 +112,7 @@ struct SymptomTests {
       ("fatal: request failed, code 7f3a9c1e", "fatal: request failed, code 11b0c2d4"),
       ("bad address 0xfeed", "bad address 0x7f3a"), ("bad session Xk3fQz9w", "bad session p0Lm2Rtv"),
       ("Assertion `ok' failed, pid 41", "Assertion `ok' failed, pid 42"),
+      ("failed after 1.5µs", "failed after 2ms"),
     ])
   func sameError(first: String, second: String) {
     #expect(symptom(first).id == symptom(second).id)
