@@ -136,7 +136,8 @@ struct HuntShareTests {
 
   /// Decodes run feedback from the JSON format that a hunt stores.
   private func feedback(kinds: [String] = [], _ fields: String = #""sites": []"#) throws -> RunFeedback {
-    let text = #"{"point": 0, "cost": 1000, "kinds": \#(kinds), "behaviors": [], \#(fields)}"#
+    let steps = #"{"attempts": [], "electionTimes": [], "valueNames": [], "roleFunctions": []}"#
+    let text = #"{"point": 0, "cost": 1000, "kinds": \#(kinds), "behaviors": [], "steps": \#(steps), \#(fields)}"#
     return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
 

@@ -56,9 +56,9 @@ struct ReadmeTests {
   }
 
   @Test(
-    "Every example in the README and in some other pages prints the documented output", .slow, arguments: 0..<14)
+    "Every example in the README and in some other pages prints the documented output", .slow, arguments: 0..<13)
   func example(number: Int) throws {
-    #expect(Self.examples.count == 14)
+    #expect(Self.examples.count == 13)
     let (command, lines) = try #require(Self.examples.indices.contains(number) ? Self.examples[number] : nil)
     let yaml = try #require(Self.yamlBlocks.dropFirst().first)
     try Tool.within { (directory: String) throws -> Void in
