@@ -1,6 +1,8 @@
 // swift-tools-version: 6.2
 // The maintainers' tools. They are a package of their own, so that `swift build` and `swift test` in the main package do
 // not compile them. Run them with `./faultline lab`, and their tests with `swift test --package-path scripts/lab`.
+// The launcher shares the main package's build directory, and therefore passes `--disable-build-manifest-caching`. SwiftPM
+// would otherwise look for these targets in the main package's build plan.
 import PackageDescription
 
 /// The name that SwiftPM gives the compiler for the main package: the name of the clone's directory, as an identifier.
