@@ -11,20 +11,24 @@ public struct Violation: Hashable, Sendable {
   /// A sentence that says what was found and what was expected.
   public let detail: String
   package let clues: [Clue]
+  /// The source line that reported the violation. It tells the checks of one invariant apart, within one build.
+  package let line: UInt
 
   /// The maximum number of violations that a checker records. Later violations are dropped.
   package static let maxRecorded = 100
 
-  public init(invariant: StaticText, at: Instant, process: Int, detail: String) {
-    self.init(invariant: invariant, at: at, process: process, detail: detail, clues: [])
+  public init(invariant: StaticText, at: Instant, process: Int, detail: String, line: UInt = #line) {
+    self.init(invariant: invariant, at: at, process: process, detail: detail, clues: [], line: line)
   }
 
-  package init(invariant: StaticText, at: Instant, process: Int, detail: String, clues: [Clue]) {
+  package init(invariant: StaticText, at: Instant, process: Int, detail: String, clues: [Clue], line: UInt = #line)
+  {
     self.invariant = invariant
     self.at = at
     self.process = process
     self.detail = detail
     self.clues = clues
+    self.line = line
   }
 }
 

@@ -16,6 +16,14 @@ package enum Clue: Hashable, Sendable {
   /// A line that a program wrote some time before it failed, and that may be unrelated.
   case earlierMessage(String)
 
+  /// The text that came from a program; nil if the clue has none.
+  package var programText: String? {
+    switch self {
+    case .kind, .node, .exitCode, .signal: nil
+    case .name(let text), .message(let text), .earlierMessage(let text): text
+    }
+  }
+
   /// Returns the clue with `transform` applied to the text that came from a program.
   package func mappingText(_ transform: (String) -> String) -> Clue {
     switch self {

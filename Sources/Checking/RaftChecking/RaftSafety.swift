@@ -81,9 +81,12 @@ import FaultlineTelemetry
 
   package mutating func loseData(of process: Int) { views[process].hasLostData = true }
 
-  package mutating func record(_ invariant: StaticText, _ step: Step, _ detail: @autoclosure () -> String) {
+  package mutating func record(
+    _ invariant: StaticText, _ step: Step, _ detail: @autoclosure () -> String, line: UInt = #line
+  ) {
     guard violations.count < Violation.maxRecorded else { return }
-    violations.append(Violation(invariant: invariant, at: step.at, process: step.process, detail: detail()))
+    violations.append(
+      Violation(invariant: invariant, at: step.at, process: step.process, detail: detail(), line: line))
   }
 
   package static func name(_ process: Int) -> String { "n\(process + 1)" }

@@ -232,10 +232,12 @@ struct ExpectationEvaluator {
           }
           let what = reached == nil ? "needed more than" : "needed"
           let name = clients.recording.processes[node]
-          return found(
+          var finding = found(
             .violated,
             "\(name) \(what) \(text(time)) to learn \(spreadTerms.name(spread, clients.recording.processes)), "
               + "expected within \(text(bound))")
+          finding.node = name
+          return finding
         }
         if reached == nil { undecided += 1 } else { slowest = max(slowest, time) }
       }

@@ -209,9 +209,9 @@ extension RunResult {
 
   private func symptom(of violation: Violation) -> Symptom {
     var symptom = Symptom(violation.invariant.description, violation.clues)
-    // The messages of a workload contain values and counts that change whenever an operation is removed.
+    // Which node reveals an anomaly of the history changes whenever an operation is removed.
     guard proof == nil, startedFiles == nil else { return symptom }
-    symptom.variant = "\(violatorRole): \(violation.detail.withoutNumbers)"
+    symptom.variant = "\(violatorRole) \(violation.line)"
     return symptom
   }
 
@@ -270,8 +270,8 @@ extension Finding {
 }
 
 extension String {
-  /// The message with `#` in place of each number and hash: `n3 voted in term 12` becomes `n# voted in term #`.
-  var withoutNumbers: String {
+  /// A program's line with `#` in place of each number and hash: `n3 voted in term 12` becomes `n# voted in term #`.
+  fileprivate var withoutNumbers: String {
     split(separator: " ").map { word in
       if word.count >= 8, word.allSatisfy(\.isHexDigit) { return "#" }
       var shape = ""
@@ -403,7 +403,7 @@ private struct LossSearch {
   private mutating func minimize() throws(Interrupted) {
     var subjects = losses.map(\.loss.subject)
     // An error often names the damaged file. Trying that file first saves most of the runs.
-    let error = best.violations.first?.detail ?? best.findings.first { $0.outcome == .violated }?.detail ?? ""
+    let error = (best.violations.first?.clues ?? []).compactMap(\.programText).joined(separator: " ")
     let words = Set(error.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) })
     let suspects = subjects.filter { subject in
       let fileName = subject.change.path.split { $0 == " " || $0 == "/" }.last

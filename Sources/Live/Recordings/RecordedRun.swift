@@ -123,8 +123,9 @@ package struct RecordedNodes {
           " after \(HumanFormat.count(disk.restarts, "restart"))"
         } else { "" }
       return Finding(
-        name: "replay of \(nodes[recording.header.process])", outcome: .passed,
-        detail: "\(steps)\(start) reproduced the recorded effects, ending with digest \(Digest.hexadecimal(digest))"
+        name: Finding.replay, outcome: .passed,
+        detail: "\(steps) of \(nodes[recording.header.process])\(start) reproduced the recorded effects, "
+          + "ending with digest \(Digest.hexadecimal(digest))"
           + (recording.unreadBytes == 0
             ? ""
             : "; the file ends with an incomplete block, whose \(recording.unreadBytes) bytes were not replayed"))

@@ -43,7 +43,7 @@ struct Lanes {
     for (process, at, name, value) in Self.changes(record) {
       switch name {
       case "clock":
-        let kind = value.contains("behind") ? "clock behind" : "clock"
+        let kind = value.contains(EventTrace.behind) ? "clock behind" : "clock"
         all[process].clock.change(to: value.isEmpty ? nil : (kind, value), at: at, until: end, merges: true)
       case "disk": all[process].disk.change(to: value.isEmpty ? nil : ("disk", ""), at: at, until: end)
       default:

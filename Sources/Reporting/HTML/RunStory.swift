@@ -105,8 +105,7 @@ package struct RunStory {
     if let node = summary.violations.first?.node { return node }
     if let early = summary.incidents.first(where: { !faultsStillActive(as: $0).isEmpty }) { return early.node }
     if let repeatedIncidents = repeatedIncidents.first { return repeatedIncidents[0].node }
-    let words = violatedExpectations.flatMap { $0.detail.split { !$0.isLetter && !$0.isNumber } }.map(String.init)
-    return words.first { record.processes.contains($0) } ?? ""
+    return violatedExpectations.lazy.compactMap(\.node).first ?? ""
   }
 
   // MARK: Control loops

@@ -33,7 +33,7 @@ extension RunSummary {
 
   private var passDescription: String {
     switch expectations.count {
-    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }):
+    case 1... where expectations.allSatisfy({ $0.name == Finding.replay }):
       "passed: the replay matched the recording"
     case 0: "passed: no invariant was violated"
     default: "passed (\(HumanFormat.count(UInt64(expectations.count), "check")))"

@@ -101,6 +101,8 @@ package struct EventTrace: Sendable {
   /// The names of the tracked properties: `condition` (up, paused, down or slow), `clock`, `disk` and the program's
   /// details.
   package var names = ["condition", "clock", "disk"]
+  /// The word that follows the error of a slow clock in the property `clock`.
+  package static let behind = "behind"
   package var texts = TraceStrings()
 }
 

@@ -222,7 +222,7 @@ package enum EventRecording: Sendable {
 
   private static func describe(_ clockError: Int64) -> String {
     guard clockError.magnitude >= 1_000_000 else { return "" }
-    return "\(HumanFormat.duration(abs(clockError))) \(clockError < 0 ? "behind" : "ahead")"
+    return "\(HumanFormat.duration(abs(clockError))) \(clockError < 0 ? EventTrace.behind : "ahead")"
   }
 
   /// Rebuilds the list of tracked properties after a process starts reporting a different list of property names.

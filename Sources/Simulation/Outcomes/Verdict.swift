@@ -91,6 +91,8 @@ package struct Finding: Hashable, Sendable, Codable {
 
   /// The name of the finding for each failed test of a suite.
   package static let test = "test"
+  /// The name of the finding for each recording of a live node that was replayed.
+  package static let replay = "replay"
 
   /// The expectation's key in a scenario's `expect`, such as `safety`, `recovers` or `leader_changes`.
   package var name: String
@@ -102,6 +104,8 @@ package struct Finding: Hashable, Sendable, Codable {
   package var evidence: CheckEvidence?
   /// The symptom of a violation; nil if the name of the check says all that is known.
   package var symptom: Symptom?
+  /// The node that failed; nil if the failure does not single one out.
+  package var node: String?
   /// The violated invariant, if this finding only refers to that violation.
   package var invariant: String?
   /// True if the finding only says that a planned fault did not take place; otherwise nil.
@@ -110,7 +114,7 @@ package struct Finding: Hashable, Sendable, Codable {
   private enum CodingKeys: String, CodingKey {
     case name
     case outcome = "verdict"
-    case detail, evidence, invariant
+    case detail, evidence, node, invariant
     case isMissedFault = "missed_fault"
   }
 
@@ -124,5 +128,6 @@ package struct Finding: Hashable, Sendable, Codable {
   package init(violated name: String, detail: String, clues: [Clue]) {
     self.init(name: name, outcome: .violated, detail: detail)
     symptom = Symptom(name, clues)
+    for case .node(let name) in clues { node = node ?? name }
   }
 }

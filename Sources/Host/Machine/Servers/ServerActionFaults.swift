@@ -60,8 +60,6 @@ private struct Upgrade: ServerAction {
   var start = OperatorAction(kind: .start)
 
   var instructions: [Instruction] { [stop, start].map { Instruction($0.instruction, on: nil) } }
-  var isRolling: Bool { true }
-  var lasts: Bool { false }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     settings("Restarts servers one at a time, waiting for each to become ready.") {
@@ -83,8 +81,6 @@ private struct CustomProcedure: ServerAction {
   var list: [OperatorAction] = []
 
   var instructions: [Instruction] { list.map { Instruction($0.instruction, on: $0.hosts) } }
-  var isRolling: Bool { true }
-  var lasts: Bool { false }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     settings("Runs a sequence of actions on one node at a time. Each action waits for the previous one.") {

@@ -27,7 +27,8 @@ package struct Instruction: Sendable {
     case start(variant: Int?)
     case retire
     case wait(Nanoseconds)
-    /// Crashes the process, optionally switches it to another variant, and keeps it down for a while.
+    /// Crashes the process, optionally switches it to another variant, and keeps it down for a while. Without
+    /// a downtime, a process that was running starts again immediately.
     case crash(variant: Int?, downFor: Nanoseconds)
     /// Lets a crashed process start. The instruction completes when one incarnation has been up for the given time.
     case boot(upFor: Nanoseconds)
@@ -85,7 +86,11 @@ struct ProcedureProgress: Hashable, Sendable {
 }
 
 extension Procedure {
+  package var isRolling: Bool { true }
+  package var lasts: Bool { false }
+
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    guard !fault.action.isInstant else { return simulation.execute(instructions, of: fault) }
     let progress = ProcedureProgress(turns: isRolling ? fault.hosts.map { [$0] } : [fault.hosts])
     simulation.changeFault(fault.number) {
       $0.progress = progress
@@ -153,6 +158,16 @@ extension Recording {
 extension Simulation {
   mutating func continueActions() {
     for fault in faults.active where fault.isActionInProgress { continueProcedure(fault.number) }
+  }
+
+  /// Executes an instantaneous procedure, whose instructions neither wait nor fail.
+  fileprivate mutating func execute(_ instructions: [Instruction], of fault: ActiveFault) {
+    for host in fault.hosts {
+      for instruction in instructions {
+        let failure = begin(instruction.kind, on: host, for: host, by: fault)
+        precondition(failure == nil, "an instantaneous procedure cannot fail")
+      }
+    }
   }
 
   /// Starts the instructions of a procedure that are due.
@@ -224,11 +239,16 @@ extension Simulation {
       suspend(fault, for: time)
       return nil
     case .crash(let variant, let time):
+      let wasRunning = processes[index].state != .down
       changeFault(fault.number) { $0.hosts.append(host) }
       reconfigure(host, as: variant, by: fault)
       crash(host, by: fault)
-      update(host)
-      awaitIncarnation(of: host, for: time, by: fault)
+      if time > .zero {
+        update(host)
+        awaitIncarnation(of: host, for: time, by: fault)
+      } else if wasRunning {
+        scheduleStart(of: index, at: now)
+      }
       return nil
     case .boot(let time):
       changeFault(fault.number) {
@@ -268,6 +288,18 @@ extension Simulation {
     let incarnation = processes[index].incarnation
     changeFault(fault.number) { $0.progress?.pending[host] = incarnation }
     return nil
+  }
+
+  /// Switches a process to another program variant, effective at its next start. Nil keeps the current variant.
+  private mutating func reconfigure(_ host: NodeID, as variant: Int?, by fault: ActiveFault) {
+    let index = host.index
+    guard let variant, processes[index].variant != variant else { return }
+    processes[index].variant = variant
+    faults.credit(.processesReconfigured, fault: Int32(fault.index))
+    // A process that is down already holds its next program, which must be replaced.
+    guard processes[index].state == .down else { return }
+    processes[index].program = plan.program(of: index, variant: variant)
+    processes[index].status = processes[index].program.status
   }
 
   private mutating func suspend(_ fault: ActiveFault, for time: Nanoseconds) {

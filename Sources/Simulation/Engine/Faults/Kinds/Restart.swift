@@ -2,7 +2,7 @@ import FaultlineConfiguration
 import FaultlinePrimitives
 
 /// A fault that crashes processes and restarts them immediately.
-package struct Restart: HostFault {
+package struct Restart: Procedure {
   package static let key = "restart"
   package static let blank = Restart(hosts: .random)
   package var hosts: Selector
@@ -13,14 +13,11 @@ package struct Restart: HostFault {
   }
 
   package var instantName: String? { "a restart" }
-
-  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    for host in fault.hosts { simulation.restart(host, as: nil, by: fault) }
-  }
+  package var instructions: [Instruction] { [Instruction(.crash(variant: nil, downFor: .zero), on: nil)] }
 }
 
 /// A fault that crashes nodes and immediately restarts them with another program variant. The change is permanent.
-package struct Reconfiguration: HostFault {
+package struct Reconfiguration: Procedure {
   package static let key = "reconfigure"
   package static let blank = Reconfiguration(hosts: .random, variant: 0)
   package var hosts: Selector
@@ -46,10 +43,7 @@ package struct Reconfiguration: HostFault {
     "reconfigure \(hosts.name(self.hosts)) as \(hosts.variants[variant])"
   }
   package var instantName: String? { "a reconfiguration" }
-
-  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    for host in fault.hosts { simulation.restart(host, as: variant, by: fault) }
-  }
+  package var instructions: [Instruction] { [Instruction(.crash(variant: variant, downFor: .zero), on: nil)] }
 }
 
 extension Hosts {
@@ -74,28 +68,6 @@ extension Format<Int> {
         return variants.firstIndex(of: try field.word(of: variants)) ?? 0
       },
       write: { variants.indices.contains($0) ? Tree.word(variants[$0]) : .plain("") }, schema: ["type": "string"])
-  }
-}
-
-extension Simulation {
-  /// Crashes a process and restarts it immediately. A process that is down only switches its variant.
-  fileprivate mutating func restart(_ host: NodeID, as variant: Int?, by fault: ActiveFault) {
-    reconfigure(host, as: variant, by: fault)
-    guard processes[host.index].state != .down else { return }
-    crash(host, by: fault)
-    scheduleStart(of: host.index, at: now)
-  }
-
-  /// Switches a process to another program variant, effective at its next start. Nil keeps the current variant.
-  mutating func reconfigure(_ host: NodeID, as variant: Int?, by fault: ActiveFault) {
-    let index = host.index
-    guard let variant, processes[index].variant != variant else { return }
-    processes[index].variant = variant
-    faults.credit(.processesReconfigured, fault: Int32(fault.index))
-    // A process that is down already holds its next program, which must be replaced.
-    guard processes[index].state == .down else { return }
-    processes[index].program = plan.program(of: index, variant: variant)
-    processes[index].status = processes[index].program.status
   }
 }
 

@@ -15,8 +15,6 @@ package struct RollingRestart: Procedure {
   package var instructions: [Instruction] {
     [.crash(variant: variant, downFor: each), .boot(upFor: between)].map { Instruction($0, on: nil) }
   }
-  package var isRolling: Bool { true }
-  package var lasts: Bool { false }
 
   package static func keys(_ context: FaultContext) -> [Key<RollingRestart>] {
     settings("Restarts the selected processes one at a time. The fault ends after the last restart.") {
