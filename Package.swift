@@ -6,7 +6,7 @@ import PackageDescription
 /// The modules that the default build optimizes. results/build.md has their costs and gains.
 let hot = [
   "Base/Primitives", "Base/Telemetry", "Base/Node", "Simulation/Kernel", "Protocols/Raft", "Protocols/RaftHosting",
-  "Checking/RaftChecking", "Programs/RaftKV",
+  "Simulation/Timeline", "Checking/RaftChecking", "Programs/RaftKV",
 ]
 
 /// The modules that do no work per event or operation, and that not even a release build optimizes.
@@ -183,8 +183,9 @@ let simulation: [Target] = [
   target("Simulation/Engine", "Primitives Telemetry Configuration Node RPC Storage Kernel"),
   target("Simulation/Histories", "Primitives Telemetry Node"),
   target("Simulation/Workloads", "Configuration Histories"),
+  target("Simulation/Timeline", "Primitives Telemetry Node"),
   target("Simulation/Outcomes", "Primitives Engine"),
-  target("Simulation/Scenarios", "Primitives Telemetry Configuration Node RPC Storage Engine Outcomes Workloads"),
+  target("Simulation/Scenarios", "Configuration RPC Storage Engine Outcomes Workloads Timeline"),
   target("Simulation/ScenarioLanguage", "Scenarios System", [yams]),
   target("Simulation/Incidents", "Healing Scenarios"),
 ]
@@ -291,6 +292,7 @@ let allTests: [Target] = [
   tests("Protocols/Routing", "Routing"),
   tests("Protocols/Storage", "Storage"),
   tests("Simulation/Workloads", "Workloads Consistency"),
+  tests("Simulation/Timeline", "Timeline"),
   tests("Simulation/Kernel", "Kernel"),
   tests("Simulation/Engine", "Engine"),
   tests("Host/Processes", "Processes", exclude: ["Programs"]),

@@ -103,6 +103,7 @@ nav:
           - docs/reference/tested-systems.md
       - Checks:
           - docs/reference/checkers.md
+          - docs/reference/liveness.md
           - docs/reference/availability.md
           - docs/reference/verdicts.md
           - docs/reference/linearizability.md

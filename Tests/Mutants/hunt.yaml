@@ -16,7 +16,7 @@ workload:
   keys: 12
   start: 500ms
   stop: 29s
-expect: &all [safety, linearizable, {recovers: {within: 3s}}, {converges: {within: 3s}}]
+expect: &all [safety, linearizable, {recovers: {within: 3s}}, {eventually: {converges: state, within: 3s}}]
 sweep:
   vary:
     cluster+network.transport+clocks+hunt+expect:

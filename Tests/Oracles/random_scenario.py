@@ -82,7 +82,12 @@ def raft():
         "clocks": {"drift": "9%"} if "clock_error" in settings else {},
         "workload": workload,
         "hunt": {"with": some("wipe", "damage", "io_error") if nodes >= 3 else [], "actions": actions},
-        "expect": ["safety", *guarantees, {"recovers": {"within": "6s"}}, {"converges": {"within": "6s"}}],
+        "expect": [
+            "safety",
+            *guarantees,
+            {"recovers": {"within": "6s"}},
+            {"eventually": {"converges": "state", "within": "6s"}},
+        ],
     }
 
 
@@ -93,7 +98,7 @@ def converging(program, nodes, settings, seconds):
         "cluster": {"nodes": nodes, "program": program, program: settings},
         "clocks": sometimes(drift=["1%"], offset=["1s", "10m"]),
         "hunt": {"with": some("damage", "io_error") if nodes >= 3 else []},
-        "expect": ["safety", {"converges": {"within": f"{seconds * 4 // 9}s"}}],
+        "expect": ["safety", {"eventually": {"converges": "state", "within": f"{seconds * 4 // 9}s"}}],
     }
 
 

@@ -372,7 +372,7 @@ sleep 999
     "expectation, text",
     [
         ("expect=[monotonic: {value: term, durable: true}]", "fell from 2"),
-        ("expect=[catch_up: {value: applied, work: tries}]", "tries"),
+        ("expect=[eventually: {converges: applied, work: tries, within: 30s}]", "tries"),
         ("expect=[consensus: {within: 7s}]", "7.00"),
     ],
 )

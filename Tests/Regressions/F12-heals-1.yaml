@@ -18,6 +18,6 @@ faults:
   - {at: 60s, for: 90s, load: {nodes: n5, cpu: 95%, of: host}}
 expect:
   - safety
-  - heals: {kinds: [load], within: 90s}
+  - recovers: {during: [load], within: 90s}
   - {measure: incidents_open, at_most: 0}
   - {measure: wrong_actions, at_most: 0}

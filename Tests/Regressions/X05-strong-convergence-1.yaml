@@ -14,4 +14,4 @@ faults:
   - {at: 1ms, for: 7s, link: {from: n2, to: n1, loss: 100%}}
 expect:
   - safety
-  - converges: {within: 2s}
+  - eventually: {converges: state, within: 2s}

@@ -14,4 +14,4 @@ faults:
   - {at: 1ms, clock: {nodes: n1, step: 5m}}
 expect:
   - safety
-  - converges: {within: 4s}
+  - eventually: {converges: state, within: 4s}

@@ -17,5 +17,5 @@ faults:
   - {at: 15s, for: 60s, link: {from: n3, to: n4, loss: 50%}}
 expect:
   - safety
-  - heals: {kinds: [load, link], within: 45s}
+  - recovers: {during: [load, link], within: 45s}
   - {measure: wrong_actions, at_most: 0}

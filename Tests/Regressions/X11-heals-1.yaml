@@ -38,5 +38,5 @@ faults:
   - {at: 1824s, for: 45s, load: {nodes: n3, cpu: 97%, of: host}}
 expect:
   - safety
-  - heals: {kinds: [load], within: 40s}
+  - recovers: {during: [load], within: 40s}
   - {measure: wrong_actions, at_most: 0}

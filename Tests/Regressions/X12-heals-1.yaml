@@ -16,5 +16,5 @@ faults:
   - {at: 20s, for: 200s, load: {nodes: n5, cpu: 95%, of: host}}
 expect:
   - safety
-  - heals: {kinds: [load], within: 120s}
+  - recovers: {during: [load], within: 120s}
   - {measure: wrong_actions, at_most: 0}

@@ -1,9 +1,11 @@
 """The scenario or Compose file of each cell of the sabotage matrix, and the image that it runs."""
 
+import json
 import pathlib
 import re
 import shutil
 import subprocess
+import zlib
 
 from ruamel.yaml import YAML
 
@@ -23,6 +25,10 @@ INSTEAD_OF_RESTART = {
     "exits-with-0": "exit 0",
     "crash-loop": "exit 1",
 }
+# The modes in which all requests of one scope fail.
+SCOPES = {"only-errors": "all", "rejects-writes": "writes", "one-node-dead": "server", "one-key-dead": "key"}
+# The timeline's property tests generate this file.
+DEFECTS = json.loads((HERE / "defects.json").read_text())
 INITIATE_MONGODB = (
     "import pymongo; pymongo.MongoClient(directConnection=True).admin.command('replSetInitiate');"
     "pymongo.MongoClient(replicaSet='set', w='majority').test.start.insert_one({})"
@@ -37,6 +43,23 @@ def fits(client, workload):
 
 def formats(client):
     return ["scenario", "compose"] if client in OWN_CLIENTS and client != "maelstrom" else ["scenario"]
+
+
+def can_affect(scope, cell):
+    if scope == "writes":
+        return cell.workload != "echo"
+    if scope == "key":
+        return cell.workload in ("register", "lin-kv", "own")
+    if scope == "server" and cell.command == "crashes":
+        return False  # The gateway writes nothing, and so has no crash point.
+    return scope == "all" or cell.client != "maelstrom"  # There is one node, and no connection.
+
+
+def defect(cell):
+    if cell.mode != "generated":
+        return {"scope": SCOPES.get(cell.mode), "percent": 100}
+    candidates = [each for each in DEFECTS if can_affect(each["scope"], cell)]
+    return candidates[zlib.crc32(" ".join(cell).encode()) % len(candidates)]
 
 
 def install(directory):
@@ -128,10 +151,13 @@ def scenario(cell):
     if cell.workload == "suite":
         workload = {"type": "suite"}
     settings = {"duration": "2s", "workload": workload}
+    if cell.mode != "none":
+        # A failing run lasts until the deadline, and is cheaper with an earlier one.
+        settings["settle"] = {"within": "12s"}
     # A restart would end the hang.
     if cell.command in ("run", "sweep") and cell.mode != "hangs-later":
         settings["faults"] = [{"at": "1s", "for": "100ms", "crash": "all"}]
-    environment = {"SABOTAGE": cell.mode}
+    environment = {"SABOTAGE": cell.mode, "DEFECT": json.dumps(defect(cell))}
     restarts = cell.mode in RESTARTING_MODES
     if cell.format == "compose":
         service = {

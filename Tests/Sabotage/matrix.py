@@ -9,6 +9,7 @@ valid, so new ones are covered automatically.
 import argparse
 import collections
 import concurrent.futures
+import functools
 import itertools
 import json
 import os
@@ -31,10 +32,8 @@ MODES = PROCESS_MODES + [
     "garbage",
     "loses-everything",
     "drops-writes",
-    "only-errors",
-    "rejects-writes",
-    "one-node-dead",
-    "one-key-dead",
+    *fixtures.SCOPES,
+    "generated",
 ]
 # Commands, clients and formats are ordered by cost, because the pairwise sample prefers earlier values.
 COMMANDS = {
@@ -74,17 +73,16 @@ def is_applicable(cell):
     if client not in fixtures.OWN_CLIENTS:
         # These clients need their real servers, which can only be sabotaged from outside.
         return mode in PROCESS_MODES
-    if client == "maelstrom" and mode in ("closes-connections", "one-node-dead"):
-        return False  # There is one node, and no connection.
-    if workload == "echo" and (
-        command == "crashes" or mode in ("loses-everything", "drops-writes", "rejects-writes")
-    ):
+    if mode in fixtures.SCOPES:
+        return fixtures.can_affect(fixtures.SCOPES[mode], cell) and (workload, command) != ("echo", "crashes")
+    if client == "maelstrom" and mode == "closes-connections":
+        return False
+    if workload == "echo" and (command == "crashes" or mode in ("loses-everything", "drops-writes")):
         return False  # Nothing is written.
     if workload == "lock" and mode in ("garbage", "loses-everything"):
         return False  # A token can be anything, and a free lock has nothing to lose.
-    if mode == "one-node-dead" and command == "crashes":
-        return False  # The gateway writes nothing, and so has no crash point.
-    return mode != "one-key-dead" or workload in ("register", "lin-kv", "own")
+    # These tests retry until a request succeeds, so they pass with a server that fails some.
+    return mode != "generated" or workload not in ("test", "suite")
 
 
 def pairwise(cells):
@@ -96,6 +94,30 @@ def pairwise(cells):
             if len(pairs[cell] & uncovered) >= wanted:
                 uncovered -= pairs[cell]
                 yield cell
+
+
+def execute(program, directory, *arguments):
+    return subprocess.run(
+        [program, *arguments],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors="replace",
+        env=os.environ | {"FAULTLINE_CACHE": str(directory / "cache")},
+        timeout=TIME_LIMIT_SECONDS,
+    )
+
+
+def conclude(faultline, command, out, writes_reports=False):
+    """Calls `faultline` with the options for a command, and continues an inconclusive hunt."""
+    options = COMMANDS[command] + ["--out", out]
+    if command in REPORTING_COMMANDS and not writes_reports:
+        options.append("--no-report")
+    done = faultline(*options)
+    for _ in range(MAX_CONTINUATIONS):
+        if command == "hunt" and done.returncode == INCONCLUSIVE:
+            done = faultline(*options)
+    return done
 
 
 class Matrix:
@@ -119,16 +141,7 @@ class Matrix:
     def faultline(self, command, cell, *options):
         path = self.directory / ("_".join(cell) + ".yaml")
         path.write_text(json.dumps(fixtures.scenario(cell)))
-        environment = os.environ | {"FAULTLINE_CACHE": str(self.directory / "cache")}
-        return subprocess.run(
-            [self.program, command, path, *options],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            errors="replace",
-            env=environment,
-            timeout=TIME_LIMIT_SECONDS,
-        )
+        return execute(self.program, self.directory, command, path, *options)
 
     def cells(self, selection):
         def chosen(dimension, values):
@@ -155,14 +168,9 @@ class Matrix:
 
     def run(self, cell):
         start = time.monotonic()
-        options = COMMANDS[cell.command]
-        if cell.command in REPORTING_COMMANDS and not self.writes_reports:
-            options = options + ["--no-report"]
         with tempfile.TemporaryDirectory() as out:
-            done = self.faultline(cell.command, cell, *options, "--out", out)
-            for _ in range(MAX_CONTINUATIONS):
-                if cell.command == "hunt" and done.returncode == INCONCLUSIVE:
-                    done = self.faultline(cell.command, cell, *options, "--out", out)
+            faultline = functools.partial(self.faultline, cell.command, cell)
+            done = conclude(faultline, cell.command, out, self.writes_reports)
         return done, time.monotonic() - start
 
 

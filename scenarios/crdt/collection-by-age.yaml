@@ -15,5 +15,5 @@ faults:
   - {at: 24s, for: 20s, partition: {isolate: n5}}
 expect:
   - safety
-  - converges: {within: 10s}
+  - eventually: {converges: state, within: 10s}
   - {measure: collected_tombstones, at_least: 1}

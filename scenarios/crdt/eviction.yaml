@@ -20,7 +20,7 @@ faults:
   - {every: 3s..6s, between: [1s, 22s], one_of: [{crash: random, for: 2s}]}
 expect:
   - safety
-  - converges: {within: 10s}
+  - eventually: {converges: state, within: 10s}
   - {measure: evictions, at_least: 1}
   - {measure: lost_changes, at_most: 0}
   - {measure: tombstones, at_most: 0}

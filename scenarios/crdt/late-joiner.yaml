@@ -13,4 +13,4 @@ faults:
   - {at: 1ms, for: 12s, crash: n5}
 expect:
   - safety
-  - converges: {within: 4s}
+  - eventually: {converges: state, within: 4s}

@@ -25,7 +25,7 @@ faults:
       - {restart: random}
 expect:
   - safety
-  - converges: {within: 10s}
+  - eventually: {converges: state, within: 10s}
   - {measure: collected_tombstones, at_least: 1}
   - {measure: tombstones, at_most: 0}
   - {measure: evictions, at_most: 0}

@@ -21,5 +21,5 @@ faults:
   - {at: 12s, for: 5s, partition: {groups: [[n1, n2, n3], [n4, n5, n6], [n7, n8, n9]]}}
 expect:
   - safety
-  - converges: {within: 8s}
+  - eventually: {converges: state, within: 8s}
   - {measure: spread_time.p50, at_most: 6s}

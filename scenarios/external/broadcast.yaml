@@ -8,4 +8,4 @@ cluster:
 workload: {type: broadcast, clients: 5, rate: 10/s, stop: 20s}
 faults:
   - {at: 5s, for: 10s, partition: {isolate: [n0, n1]}}
-expect: [safety, converges: {within: 5s}]
+expect: [safety, eventually: {converges: state, within: 5s}]

@@ -8,4 +8,4 @@ cluster:
 workload: {type: g-counter, clients: 3, rate: 10/s, stop: 20s}
 faults:
   - {at: 10s, for: 2s, power: n1}
-expect: [safety, converges: {within: 5s}]
+expect: [safety, eventually: {converges: state, within: 5s}]

@@ -6,4 +6,4 @@ cluster:
   nodes: 2
   program: {command: [nodes/log.py]}
 workload: {type: kafka, clients: 2, rate: 20/s, keys: 2, stop: 15s}
-expect: [safety, converges: {within: 2s}]
+expect: [safety, eventually: {converges: state, within: 2s}]

@@ -16,5 +16,5 @@ faults:
   - {at: 6s, for: 1s, crash: minority}
 expect:
   - safety
-  - converges: {within: 5s}
+  - eventually: {converges: state, within: 5s}
   - {measure: spread_time.p50, at_most: 5s}

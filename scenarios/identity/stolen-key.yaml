@@ -17,4 +17,4 @@ expect:
   - {measure: exposure_time, at_most: 12m}
   - {measure: reattestations, at_least: 1}
   - {measure: wrongly_refused, at_most: 0}
-  - converges: {within: 2m}
+  - eventually: {converges: state, within: 2m}

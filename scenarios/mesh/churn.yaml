@@ -22,4 +22,4 @@ faults:
 expect:
   - safety
   - {measure: availability, at_least: 95%}
-  - converges: {within: 30s}
+  - eventually: {converges: state, within: 30s}

@@ -16,7 +16,7 @@ faults:
   - {at: 12s, for: 25s, crash: [n3, n18]}
 expect:
   - safety
-  - converges: {within: 30s}
+  - eventually: {converges: state, within: 30s}
   - recovers: {within: 2s}
   - {measure: detection_time.p50, at_most: 12s}
   - {measure: availability, at_least: 85%}

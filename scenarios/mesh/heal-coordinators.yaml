@@ -21,6 +21,6 @@ faults:
   - {at: 65s, crash: leader}
 expect:
   - safety
-  - heals: {kinds: [crash], within: 20s}
+  - recovers: {during: [crash], within: 20s}
   - redundancy: {within: 25s}
   - {measure: leader_changes, at_least: 4}

@@ -21,8 +21,8 @@ faults:
   - {at: 20s, for: 60s, crash: [n4, n9]}
 expect:
   - safety
-  - heals: {kinds: [crash], within: 40s}
-  - converges: {within: 30s}
+  - recovers: {during: [crash], within: 40s}
+  - eventually: {converges: state, within: 30s}
   - {measure: stale_experience, at_most: 0}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -21,6 +21,6 @@ faults:
   - {at: 20s, for: 60s, load: {nodes: n6, cpu: 95%, of: host}}
 expect:
   - safety
-  - heals: {kinds: [load], within: 50s}
+  - recovers: {during: [load], within: 50s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -14,4 +14,4 @@ faults:
 expect:
   - safety
   - {measure: detection_time, at_most: 1s}
-  - converges: {within: 20s}
+  - eventually: {converges: state, within: 20s}

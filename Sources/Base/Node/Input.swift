@@ -29,6 +29,9 @@ public struct WriteToken: Hashable, Comparable, Sendable {
 public struct RequestID: Hashable, Sendable {
   /// The first request ID reserved for the reads that a workload issues at the end of a run.
   @inlinable package static var firstFinal: UInt64 { 1_000_000_000_000 }
+  /// The first request ID of the other requests that Faultline adds to a workload. A write stores its ID as a value,
+  /// so these fit into 32 bits.
+  @inlinable package static var firstProbe: UInt64 { 1_000_000_000 }
 
   public let rawValue: UInt64
   @inlinable

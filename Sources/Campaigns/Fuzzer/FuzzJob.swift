@@ -97,7 +97,9 @@ package struct FuzzJob: Codable, Sendable {
       }
       trial = build { SiteMutator(schedule: $0, site: entry.site).mutate(parent, tries: entry.tries) }
     }
-    trial.setup.allowedExits = Set(trial.setup.allowedExits + allowedExits).subtracting([recheck ?? ""]).sorted()
+    trial.setup.allowedExits = Set(trial.setup.allowedExits + allowedExits).subtracting([
+      Symptom.id(ofFinding: recheck ?? "")
+    ]).sorted()
     return trial
   }
 
@@ -153,6 +155,7 @@ extension Run {
     var decided = symptoms
     if let tested = repeated.symptoms.first, tested.alternative == nil, symptoms[0].matches(tested.id) {
       decided[0] = Symptom(tested.id)
+      decided[0].check = tested.check
     }
     var record = TrialRecord(result, symptoms: decided)
     record.usage? += repeated.usage

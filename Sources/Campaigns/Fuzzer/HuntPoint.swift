@@ -185,6 +185,12 @@ package struct HuntPoint: Sendable {
     return targets.allSatisfy { victims.contains($0) || $0.index >= space.hosts.nodes.count }
   }
 
+  /// See `FaultAction.causes`. A schedule that no longer fits the scenario has none.
+  package func causes(of schedule: StoredTrial) -> [String] {
+    let faults = (try? schedule.trial(at: self))?.faults ?? []
+    return Set(faults.flatMap { $0.action.causes(among: space.hosts) }).sorted()
+  }
+
   /// Returns the trial with its faults inside the window, which may have changed since the trial was generated.
   func fitted(_ original: HuntTrial) -> HuntTrial {
     // The runs of services grow to fit their faults.

@@ -6,6 +6,8 @@ package struct Recheck: Sendable {
   private static let runsToTestTriggers = 5
 
   package let id: String
+  private let check: String?
+  private let causes: [String]
   /// The schedules that failed before, each with the index of its sweep point.
   let schedules: [(point: Int, trial: StoredTrial)]
   /// The number of passes that end the recheck.
@@ -16,8 +18,16 @@ package struct Recheck: Sendable {
   package private(set) var passes = 0
   package private(set) var isReproduced = false
 
-  package init(id: String, schedules: [(point: Int, trial: StoredTrial)], required: Int) {
+  /// - Parameters:
+  ///   - check: the check that a run must make to count; see `Symptom.check`.
+  ///   - causes: the faults under which the finding occurs; see `FaultAction.causes`.
+  package init(
+    id: String, check: String? = nil, causes: [String] = [], schedules: [(point: Int, trial: StoredTrial)],
+    required: Int
+  ) {
     self.id = id
+    self.check = check
+    self.causes = causes
     self.schedules = schedules
     self.required = required
   }
@@ -43,13 +53,14 @@ package struct Recheck: Sendable {
 
   /// Takes note of any run of the current version of the program.
   package mutating func observe(_ record: TrialRecord) {
-    if record.shows(id) { isReproduced = true }
+    // Under other faults, the symptom may belong to another finding.
+    if record.shows(id), record.recheck == id || causes.allSatisfy(record.causes.contains) { isReproduced = true }
     guard record.recheck == id else { return }
     finished += 1
     started = max(started, finished)
     if finished <= Self.runsToTestTriggers, record.hadFault { triggersFire = true }
     // A run with another finding is evidence too, if all of its checks were made.
     let needsFaults = schedules.contains { !$0.trial.faults.isEmpty }
-    if record.isChecked, record.hadFault || !needsFaults, !record.shows(id) { passes += 1 }
+    if record.hasMade(check), record.hadFault || !needsFaults, !record.shows(id) { passes += 1 }
   }
 }

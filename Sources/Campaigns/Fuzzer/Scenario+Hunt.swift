@@ -12,7 +12,7 @@ extension Scenario {
     let kept = expectations.filter {
       switch $0 {
       case .measure(let bound): bound.measure == .automaticRestarts && bound.direction == .atMost
-      case .sometimes, .heals: false
+      case .sometimes, .recoversDuring: false
       default: true
       }
     }

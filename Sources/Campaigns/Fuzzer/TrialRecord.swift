@@ -1,5 +1,6 @@
 import FaultlineEngine
 import FaultlineOutcomes
+import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarios
 import FaultlineText
@@ -16,6 +17,12 @@ package struct TrialRecord: Codable, Sendable {
   /// Whether the run ended before its history could be checked.
   package var endedEarly = false
   package var mayHideFailure = false
+  /// Whether the run had real programs, and observed nothing but their starts and exits.
+  package var isIdle = false
+  /// See `RunResult.completedChecks`.
+  package var checks: [String] = []
+  /// See `RunResult.causes`.
+  package var causes: [String] = []
   package var faults: [FaultCount] = []
   package var failovers = 0
   /// The number of restarts after faults, and the number after a server's own exit.
@@ -51,6 +58,11 @@ package struct TrialRecord: Codable, Sendable {
     if verdict == .inconclusive { inconclusiveID = result.groupID }
     endedEarly = result.stop != .reached || result.recovery?.isComplete == false
     mayHideFailure = result.mayHideFailure
+    isIdle =
+      result.recovery?.hasObservedService == false && result.scenario.expectations == [.safety]
+      && !result.scenario.settle.skipped.contains(.serviceRecovers)
+    checks = result.completedChecks
+    causes = result.causes
     if !result.usage.isEmpty { usage = result.usage }
     if result.scenario.expectations.contains(.noLeaks), verdict != .inconclusive { hasCheckedLeaks = true }
     let changes = result.figures.first { $0.measure.name == "leader_changes" }?.values.first
@@ -71,6 +83,9 @@ package struct TrialRecord: Codable, Sendable {
   /// The kinds of the faults that had an effect.
   private var effectiveKinds: [String] { faults.filter { $0.effective > 0 }.map(\.kind) }
 
+  /// Whether the run could have shown a failure of the named check, or of any check if the name is nil.
+  package func hasMade(_ check: String?) -> Bool { isChecked && check.map(checks.contains) ?? true }
+
   /// Whether all checks of the run were made, although some may have failed.
   package var isChecked: Bool { verdict == .pass || verdict == .violation && !endedEarly }
 
@@ -78,6 +93,10 @@ package struct TrialRecord: Codable, Sendable {
   package static func inconclusiveReason(about records: [TrialRecord]) -> String? {
     let conclusive = records.filter { $0.verdict != .inconclusive }
     guard conclusive.count * 2 > records.count else { return "Too few runs were conclusive." }
+    guard !conclusive.allSatisfy({ $0.isIdle && $0.verdict == .pass }) else {
+      return "Nothing used the servers, so a hung one would have passed. Add a workload or a health check. "
+        + "To look only for exits, set `settle.skip: service-recovers`."
+    }
     // A run that passes without a restart, for example, says nothing about restarts.
     let tested = Set(conclusive.flatMap(\.effectiveKinds))
     let untested = Set(records.flatMap(\.effectiveKinds)).subtracting(tested).sorted()
@@ -107,5 +126,35 @@ package struct TrialRecord: Codable, Sendable {
     if selectors.contains(.clients) || named.contains(where: { $0.index >= nodes }) { return "clients" }
     if named.count == 1 || selectors == [.random] { return "one node" }
     return named.count == nodes || selectors.first == .all ? "all nodes" : "several nodes"
+  }
+}
+
+extension RunResult {
+  /// The causes of the faults that had an effect. See `FaultAction.causes`.
+  package var causes: [String] {
+    let hosts = scenario.hosts
+    let planned = Dictionary(scenario.faults.map { ($0.id, $0.actions) }) { first, _ in first }
+    let all = recording.faults.filter(\.hadEffect).flatMap { fault in
+      fault.occurrences.flatMap { occurrence in
+        let action = planned[fault.id]?[occurrence.branch] ?? occurrence.action
+        return action?.causes(among: hosts, selected: occurrence.hosts) ?? []
+      }
+    }
+    return Set(all).sorted()
+  }
+}
+
+extension FaultAction {
+  /// Names the kind of the fault, and each role or pair of roles that it hits: `crash db`, `partition api db`. If all
+  /// nodes have the same role, the kind says it all.
+  ///
+  /// - Parameter selected: the hosts that the fault has hit, if it does not name any.
+  package func causes(among hosts: Hosts, selected: [NodeID] = []) -> [String] {
+    guard Hosts.roles(of: hosts.nodes).count > 1 else { return [kind] }
+    let named = sides.filter { !$0.isEmpty }
+    let roles = (named.isEmpty ? [selected] : named).map { Hosts.roles(of: $0.map(hosts.name(of:))) }
+    return roles.filter { !$0.isEmpty }.reduce([kind]) { causes, side in
+      causes.flatMap { cause in side.map { "\(cause) \($0)" } }
+    }
   }
 }

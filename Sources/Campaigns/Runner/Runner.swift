@@ -146,7 +146,10 @@ package struct Runner {
       let file = index / runsPerFile
       tallies[file].add(run.summary, expecting: files[file].scenario.expectedMarks.map(\.name))
     }
-    let reasons = inconclusiveReasons + tallies.inconclusiveReasons(isComplete: stop == .complete)
+    var reasons = inconclusiveReasons + tallies.inconclusiveReasons(isComplete: stop == .complete)
+    if stop == .outOfTime {
+      reasons.append("Only \(finished.count) of \(runs.count) runs were made in the time limit")
+    }
     return Results(
       runs: finished, stop: stop, tallies: tallies, inconclusiveReasons: stop == .interrupted ? [] : reasons)
   }

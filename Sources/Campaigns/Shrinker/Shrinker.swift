@@ -1,6 +1,7 @@
 import FaultlineEngine
 import FaultlineExecutor
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineRun
@@ -91,7 +92,7 @@ package struct Shrinker {
     else { return nil }
     var target = result.symptoms[position]
     if let symptom {
-      target.id = symptom
+      target.id = Symptom.id(ofFinding: symptom)
       target.alternative = nil
     }
     test = CandidateTest(symptom: target, position: position, budget: max(result.events * 3, 100_000))

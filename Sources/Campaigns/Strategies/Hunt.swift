@@ -168,7 +168,7 @@ private final class HuntSearch: Strategy {
         path: target.file.path,
         scenario: points[0].scenario(of: try FuzzJob.baseline(isGuided: false).trial(at: points[0]))),
       identity: "\(wantsGuidance) \(target.file.scenario.huntSection) \(points.map(\.settings)) \(summary.digest)",
-      points: points.map(\.settings), system, since: start, until: deadline)
+      points: points.map(\.settings), causes: points[0].causes, system, since: start, until: deadline)
     if record.verdict == .violation, !trials.stored.ledger.runs.contains(where: { $0.number == 0 }) {
       _ = try trials.add(report, record, point: 0)
     }
@@ -300,7 +300,7 @@ private final class HuntSearch: Strategy {
       try trial(of: run).map { $0.point.scenario(of: $0.trial) }
     } _: { finding, example, investigation in
       guard case (var trial, let point)? = try trial(of: example) else { return nil }
-      trial.setup.allowedExits.removeAll { $0 == finding.id }
+      trial.setup.allowedExits.removeAll { $0 == finding.symptom }
       guard let investigation else { return point.scenario(of: trial) }
       guard let index = points.firstIndex(where: { $0.settings == point.settings }) else { return nil }
       let workers = WorkerProcesses<FuzzJob>(options.workers) { [target] _ in target.subject(index) }

@@ -31,6 +31,8 @@ final class ScenarioTrials {
   var stored: StoredTrials
   /// The CPU time of the runs that this command has added.
   private(set) var cpuTime = Nanoseconds.zero
+  /// The entries of the findings file.
+  private let listed: [KnownFinding]
   private let set: Int64
   private let deadline: ContinuousClock.Instant?
   private let start: ContinuousClock.Instant
@@ -45,12 +47,18 @@ final class ScenarioTrials {
   ///   - baseline: the scenario of the run without added faults, which began at `start`.
   ///   - identity: the options that affect which runs are made, and the digest of that run.
   ///   - points: the settings of each sweep point.
+  ///   - causes: returns the causes of a schedule, for the entries of the findings file that name none.
   init(
     _ campaign: TrialCampaign, _ baseline: ScenarioFile, identity: String, points: [String],
-    _ system: SystemUnderTest?,
+    causes: (StoredTrial) -> [String] = { _ in [] }, _ system: SystemUnderTest?,
     since start: ContinuousClock.Instant, until deadline: ContinuousClock.Instant?
   ) throws {
     self.campaign = campaign
+    listed = campaign.listed.map { entry in
+      var finding = entry
+      if finding.causes.isEmpty { finding.causes = finding.schedules.first.map(causes) ?? [] }
+      return finding
+    }
     self.start = start
     self.deadline = deadline
     runTime = ContinuousClock.now - start
@@ -73,14 +81,14 @@ final class ScenarioTrials {
       stored.ledger.beginVersion()
       try stored.save(in: results)
     }
-    self.stored = try StoredTrials(of: name, in: results, listed: campaign.listed)
+    self.stored = try StoredTrials(of: name, in: results, listed: listed)
   }
 
   func save() throws { try stored.save(in: store.results) }
 
   /// Lets Slurm make the runs, and loads them.
   func reload() throws {
-    stored = try StoredTrials(of: stored.ledger.scenario, in: store.results, listed: campaign.listed)
+    stored = try StoredTrials(of: stored.ledger.scenario, in: store.results, listed: listed)
   }
 
   /// Stores a run. Returns the findings that it is the first to show, and whether the campaign should go on.
@@ -92,9 +100,7 @@ final class ScenarioTrials {
     try store.add((set, point, row), accesses: report.accesses)
     cpuTime = cpuTime + Nanoseconds(row.cpuNS)
     let shown = stored.ledger.add(TrialRun(number: Int(row.summary.seed), sentence: row.sentence ?? "", record))
-    let accepted = stored.ledger.accepted
-    let isFailure = record.symptoms.contains { !accepted.contains($0.id(among: accepted.contains)) }
-    return (shown, !(campaign.options.failsFast && isFailure))
+    return (shown, !campaign.options.failsFast || stored.ledger.accepts(record))
   }
 
   /// The indices of the findings that get files, those that need shrinking first. Existing files do not count, because
@@ -216,6 +222,7 @@ final class ScenarioTrials {
       let diagnosed = try? result.diagnosed { !Interruption.isRequested && deadline.map { .now < $0 } ?? true }
       guard !Interruption.isRequested else { throw Interrupted() }
       result = diagnosed ?? result
+      finding.causes = result.causes
     }
     finding.summary = symptom.detail ?? result.sentence
     try write(scenario, as: file, comment: "\(finding.id): \(scenario.name) \(finding.summary)")

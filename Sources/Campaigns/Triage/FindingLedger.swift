@@ -44,6 +44,7 @@ package struct FindingLedger {
   /// The number of passes that confirm that a finding which is listed as fixed has not returned.
   private static let passesOfFixedFinding = 5
   private static let maxSchedules = 3
+  private static let maxCausesInID = 2
 
   package let scenario: String
   package let command: String
@@ -61,7 +62,13 @@ package struct FindingLedger {
     self.findings = findings
   }
 
-  package var accepted: Set<String> { Set(findings.filter { $0.status == .accepted }.map(\.id)) }
+  /// The symptoms that are accepted under some faults.
+  package var accepted: Set<String> { Set(findings.filter { $0.status == .accepted }.map(\.symptom)) }
+
+  /// Whether accepted findings explain all failures of a run.
+  package func accepts(_ run: TrialRecord) -> Bool {
+    run.symptoms.allSatisfy { index(of: $0, in: run).map { findings[$0].status == .accepted } ?? false }
+  }
 
   /// Applies the user's file, which decides the status of each finding that it lists. Only it can accept a finding.
   package mutating func apply(_ listed: [KnownFinding]) {
@@ -76,6 +83,8 @@ package struct FindingLedger {
       }
       findings[index].status = entry.status
       findings[index].reason = entry.reason
+      if entry.status == .accepted || !entry.causes.isEmpty { findings[index].causes = entry.causes }
+      findings[index].check = entry.check ?? findings[index].check
       findings[index].isNew = false
       findings[index].isRegression = false
       findings[index].nearby = findings[index].nearby ?? entry.nearby
@@ -103,28 +112,57 @@ package struct FindingLedger {
     var shown: [KnownFinding] = []
     var hasFailure = false
     for symptom in run.record.symptoms {
-      let id = symptom.id(among: isKnown)
+      let existing = index(of: symptom, in: run.record)
       // A secondary symptom waits until its possible cause is accepted, and could otherwise hide it.
-      if symptom.isSecondary, hasFailure, !isKnown(id) { continue }
-      if !accepted.contains(id) { hasFailure = true }
-      let index = findings.firstIndex { $0.id == id } ?? create(id, from: run, symptom)
+      if symptom.isSecondary, hasFailure, existing.map({ findings[$0].status == .fixed }) ?? true { continue }
+      let index = existing ?? create(from: run, symptom)
+      let id = findings[index].id
+      if findings[index].status != .accepted { hasFailure = true }
+      findings[index].check = findings[index].check ?? symptom.check
       reopen(index)
       if evidence[id] == nil { shown.append(findings[index]) }
       var known = evidence[id] ?? Evidence()
       known.hits += 1
       known.firstRun = min(known.firstRun, run.number)
       known.verdict = min(known.verdict, run.record.verdict)
-      if known.example.map({ Self.rank(run, for: id) < Self.rank($0, for: id) }) ?? true { known.example = run }
+      if known.example.map({
+        Self.rank(run, for: findings[index].symptom) < Self.rank($0, for: findings[index].symptom)
+      }) ?? true {
+        known.example = run
+      }
       evidence[id] = known
     }
     return shown
   }
 
-  private func isKnown(_ id: String) -> Bool { findings.contains { $0.id == id && $0.status != .fixed } }
+  private func isKnown(_ symptom: String) -> Bool {
+    findings.contains { $0.symptom == symptom && $0.status != .fixed }
+  }
 
-  private mutating func create(_ id: String, from run: TrialRun, _ symptom: Symptom) -> Int {
+  /// Returns the finding to which a failure belongs; nil if it is a new one. An open finding takes any run with its
+  /// symptom, but an accepted one could hide another bug, and takes only those with its faults.
+  private func index(of symptom: Symptom, in run: TrialRecord) -> Int? {
+    let id = symptom.id(among: isKnown)
+    let alike = findings.indices.filter { findings[$0].symptom == id }
+    let covering = alike.filter { findings[$0].covers(run) }
+    let candidates = covering + alike.filter { findings[$0].status != .accepted }
+    return [KnownFinding.Status.accepted, .open, .fixed].lazy.compactMap { status in
+      candidates.first { self.findings[$0].status == status }
+    }.first
+  }
+
+  /// Returns the ID of the symptom, followed by the run's faults if an accepted finding already has that ID.
+  private func unusedID(for symptom: String, in run: TrialRecord) -> String {
+    let causes = run.causes.isEmpty ? "no-fault" : run.causes.prefix(Self.maxCausesInID).joined(separator: "+")
+    let specific = "\(symptom)@\(causes.replacing(" ", with: "-"))"
+    let ids = [symptom, specific] + (2...findings.count + 2).map { "\(specific)-\($0)" }
+    return ids.first { id in !findings.contains { $0.id == id } } ?? specific
+  }
+
+  private mutating func create(from run: TrialRun, _ symptom: Symptom) -> Int {
     var finding = KnownFinding()
-    finding.id = id
+    finding.id = unusedID(for: symptom.id(among: isKnown), in: run.record)
+    finding.causes = run.record.causes
     finding.scenario = scenario
     finding.command = command
     finding.summary = symptom.detail ?? run.sentence
@@ -157,6 +195,9 @@ package struct FindingLedger {
         if passes(of: finding) >= requiredPasses(of: finding) { findings[index].status = .fixed }
         continue
       }
+      if finding.isNew, !finding.isShrunk, let example = known.example {
+        findings[index].causes = example.record.causes
+      }
       if finding.isNew { findings[index].inSearch = .init(runs: max(runs.count, known.hits), failures: known.hits) }
       if let crashPlan, finding.command == command {
         findings[index].nearby = .init(runs: runs.count, failures: known.hits)
@@ -184,7 +225,10 @@ package struct FindingLedger {
       let allowed = readable.filter(\.isAllowed).map { ($0.point, $0.stored) }
       if allowed.isEmpty, !readable.isEmpty { excluded.append(finding.id) }
       let required = finding.status == .fixed ? Self.passesOfFixedFinding : requiredPasses(of: finding)
-      due.append(Recheck(id: finding.id, schedules: allowed, required: required))
+      due.append(
+        Recheck(
+          id: finding.id, check: finding.requiredCheck, causes: finding.causes, schedules: allowed,
+          required: required))
     }
     return (due, excluded)
   }
@@ -199,8 +243,11 @@ package struct FindingLedger {
   }
 
   private func passes(of finding: KnownFinding) -> Int {
-    guard crashPlan == nil || finding.command != command else { return runs.count { $0.record.isChecked } }
-    var recheck = Recheck(id: finding.id, schedules: finding.schedules.map { (0, $0) }, required: 0)
+    guard crashPlan == nil || finding.command != command else {
+      return runs.count { $0.record.hasMade(finding.requiredCheck) }
+    }
+    var recheck = Recheck(
+      id: finding.id, check: finding.requiredCheck, schedules: finding.schedules.map { (0, $0) }, required: 0)
     for run in runs { recheck.observe(run.record) }
     return recheck.passes
   }

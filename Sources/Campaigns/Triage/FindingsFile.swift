@@ -48,7 +48,10 @@ package enum FindingsFile {
     Key("scenario", \.scenario, .text, "The name of the scenario.").required
     Key("status", \.status, .word, "`open`, `accepted` or `fixed`.").required
     Key("reason", \.reason, .text, "Why the finding is accepted.")
+    Key("under", \.causes, .list("faults such as `crash db`"), "The faults that a run must have to be accepted.")
+      .written { !$0.causes.isEmpty }
     Key("summary", \.summary, .text, "How the run failed.")
+    Key("check", \.check, .text, "The check that a run must make to confirm a fix.")
     Key("found_by", \.command, .word(["hunt": "hunt", "crashes": "crashes"]), "The command that found it.")
       .written { $0.command != "hunt" }
     Key("options", \.options, .text, "The options with which `crashes` found it.").written { !$0.options.isEmpty }
@@ -59,8 +62,13 @@ package enum FindingsFile {
     Key<KnownFinding>(
       "schedule", schedule.format, schedule.explanation, get: { $0.schedules.first }, set: { $0.schedules = [$1] })
   } check: { finding, fields throws(ScenarioError) in
-    guard finding.status == .accepted, finding.reason?.allSatisfy(\.isWhitespace) != false else { return }
-    throw try fields.required("status").error("an accepted finding needs a 'reason'")
+    guard finding.status == .accepted else { return }
+    if finding.reason?.allSatisfy(\.isWhitespace) != false {
+      throw try fields.required("status").error("an accepted finding needs a 'reason'")
+    }
+    guard finding.causes.isEmpty, finding.schedules.allSatisfy(\.faults.isEmpty) else { return }
+    throw try fields.required("status").error(
+      "an accepted finding needs the faults 'under' which it occurs; a failure without faults cannot be accepted")
   }
 
   private static let rate = Section("How often nearby schedules fail.", HuntReport.Rate()) {

@@ -1,4 +1,6 @@
 import FaultlineFuzzer
+import FaultlineOutcomes
+import FaultlineRun
 import FaultlineText
 import Foundation
 
@@ -40,6 +42,11 @@ package struct KnownFinding: Codable, Sendable {
   package var status = Status.open
   package var reason: String?
   package var summary = ""
+  /// The faults under which it occurs, as `FaultAction.causes` names them. An acceptance covers only the runs that
+  /// have all of them.
+  package var causes: [String] = []
+  /// See `Symptom.check`.
+  package var check: String?
   /// The command that found it, and that can tell whether it is fixed.
   package var command = "hunt"
   /// For `crashes`, the options of the latest test in which it failed. See `CrashPlan.options`.
@@ -61,6 +68,14 @@ package struct KnownFinding: Codable, Sendable {
   package var reproduction: Reproduction?
 
   package init() {}
+
+  package var symptom: String { Symptom.id(ofFinding: id) }
+
+  /// The check that a run must make to confirm a fix.
+  var requiredCheck: String? { check ?? (RegisterSymptoms.ids.contains(symptom) ? "linearizable" : nil) }
+
+  /// Whether a run has the faults of this finding. Nothing covers a run without faults.
+  func covers(_ run: TrialRecord) -> Bool { !causes.isEmpty && causes.allSatisfy(run.causes.contains) }
 
   package var fileName: String { "finding-\(number)" }
 

@@ -17,7 +17,15 @@ package struct HistoryCheck {
     package var ruledOut: [String] = []
 
     init(_ name: String, _ outcome: Finding.Outcome, _ detail: String, operations: Int) {
-      finding = Finding(name: name, outcome: outcome, detail: detail)
+      // A history file has no faults to cover, so the times of its operations do not matter.
+      let evidence = Evidence(.operations, at: repeatElement(.zero, count: operations))
+      let result: CheckResult =
+        switch outcome {
+        case .passed: .held(detail, evidence)
+        case .violated: .violated(detail)
+        case .inconclusive: .inconclusive(detail)
+        }
+      finding = Finding(name, result)
       self.operations = operations
     }
   }

@@ -6,6 +6,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineTimeline
 import FaultlineWorkloads
 
 /// Evaluates a scenario's expectations for a finished run.
@@ -40,109 +41,173 @@ struct ExpectationEvaluator {
   let linearizability: Linearizability.Verdict?
   /// The report on real processes; nil for simulated programs.
   let processes: ProcessReport?
-  var health: [HealthRecord] { processes?.health ?? [] }
+  let faults: FaultsToCover
 
-  func findings() -> [Finding] {
-    let evidence = EvidenceCollector(clients: clients, history: history, processes: processes)
-    return clients.scenario.expectations.map { finding($0).supported(by: evidence.collect(for: $0)) }
-  }
+  func findings() -> [Finding] { clients.scenario.expectations.map(finding) }
 
   /// The findings for a run that stopped early. Only safety can be evaluated; all other expectations are listed as
   /// inconclusive.
   func findings(stoppedAt end: Instant) -> [Finding] {
     clients.scenario.expectations.map { expectation in
-      if case .safety = expectation, !hitLimit || !violations.isEmpty { return safety }
+      if case .safety = expectation, !hitLimit || !violations.isEmpty { return finding(expectation) }
       if case .invariant = expectation, !violations.isEmpty, finding(expectation).outcome == .violated {
         return finding(expectation)
       }
-      return Finding(
-        name: expectation.name, outcome: .inconclusive, detail: "not checked: the run ended at \(text(end - .zero))"
-      )
+      return Finding(inconclusive: expectation.name, "not checked: the run ended at \(text(end - .zero))")
     }
   }
 
   private func finding(_ expectation: Scenario.Expectation) -> Finding {
+    var finding = Finding(expectation.name, result(of: expectation), covering: faults)
     switch expectation {
+    case .measure(let bound):
+      finding.name += bound.operations.nameSuffix
+      if finding.outcome == .violated { finding.symptom = Symptom(finding.name) }
+    // Otherwise the shrinker could remove all early requests, and make any recovery look late.
+    case .recovers(let bound, _):
+      let heal = clients.lastHeal ?? .zero
+      let isTried = clients.operations.contains { heal <= $0.invoked && $0.invoked <= heal + bound }
+      if !isTried { finding.symptom?.variant = "idle" }
+    default: break
+    }
+    return finding
+  }
+
+  private func result(of expectation: Scenario.Expectation) -> CheckResult {
+    let unknownMembers = CheckResult.inconclusive("not checked: the members were not recorded")
+    return switch expectation {
     case .safety: safety
     case .linearizable: linearizable
     case .readYourWrites: session(.readYourWrites)
     case .monotonicReads: session(.monotonicReads)
     case .monotonicWrites: session(.monotonicWrites)
     case .committedReads: session(.committedReads)
-    case .isolation(let isolationCriterion): evaluation.finding(on: isolationCriterion)
-    case .equalReplicas:
-      Finding(
-        expectation.name,
-        clients.scenario.workload?.operations.base.compareReplicas(
-          in: clients.recording.history, from: processes?.settling?.lastRound ?? RequestID.firstFinal)
-          ?? .inconclusive(""))
-    case .recovers(let bound, let operations): recovers(within: bound, operations)
+    case .isolation(let criterion): evaluation.result(of: criterion, reads)
+    case .equalReplicas: equalReplicas
+    case .recovers(let bound, let kinds):
+      RecoveryCheck(clients: clients, bound: bound, kinds: kinds, core: core).result(stall: stall)
     case .converges(let bound): converges(within: bound)
-    case .heals(let kinds, let bound) where healing != nil: heals(kinds, within: bound)
-    case .heals(let kinds, let bound):
-      group?.redundancy?.finding(healing: kinds, within: bound) ?? unknownMembers(expectation)
-    case .available(let grace, _): group?.availability.finding(grace: grace) ?? unknownMembers(expectation)
+    case .recoversDuring(let kinds, let bound): recovers(during: kinds, within: bound)
+    case .available(let grace, _): group?.availability.result(grace: grace) ?? unknownMembers
     case .redundancy(let bound):
-      group?.redundancy?.finding(within: bound, hasRandomFaults: hasRandomFaults) ?? unknownMembers(expectation)
+      group?.redundancy?.result(within: bound, hasRandomFaults: hasRandomFaults) ?? unknownMembers
     case .measure(let bound): measure(bound)
     case .eventually(let check): eventually(check)
     case .noLeaks: noLeaks
     case .invariant(let invariant):
-      processes?.invariants[invariant]
-        ?? Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked: no server started")
+      processes?.invariants[invariant] ?? .inconclusive("not checked: no server started")
     case .sometimes(let awaited): sometimes(awaited)
     }
   }
 
-  private var noLeaks: Finding {
-    let name = Scenario.Expectation.noLeaks.name
-    let report = processes?.settling?.leaks ?? LeakReport()
-    if let leak = report.leaks.first {
-      return Finding(violated: name, detail: leak.sentence, clues: [.node(leak.host), .name(leak.resource)])
-    }
-    guard !report.checkedHosts.isEmpty else {
-      let detail = "not checked: no program kept running through \(LeakReport.minFaults) faults"
-      return Finding(name: name, outcome: .inconclusive, detail: detail)
-    }
-    return Finding(name: name, outcome: .passed, detail: "nothing kept growing on \(report.checkedHosts.listed)")
+  /// The evidence of a check that sees every step or exit of the nodes.
+  private var watchedNodes: Evidence {
+    Evidence(.nodes, clients.scenario.cluster.nodes.indices.map { .init(of: $0, at: clients.end) })
   }
 
-  private func unknownMembers(_ expectation: Scenario.Expectation) -> Finding {
-    Finding(name: expectation.name, outcome: .inconclusive, detail: "not checked: the members were not recorded")
+  /// The successful reads. Those of real programs must show the data after a loss, because no checker sees their disks.
+  private var reads: Evidence {
+    let reads = clients.operations.filter { $0.outcome == .ok && ($0.isRead || $0.name == "txn") }
+    guard processes != nil else { return Evidence(.reads, at: reads.map(\.invoked)) }
+    let loss = clients.dataLosses.endingLast.map { $0.from..<($0.until ?? $0.from) }
+    return Evidence(.reads, at: reads.map(\.invoked).filter { loss?.contains($0) != true }, after: [.lastDataLoss])
+  }
+
+  /// The reads of a key-value store. After a fault that may have destroyed data, only those count that could reveal it.
+  private var readsOfOldData: Evidence {
+    let allReads = history.operations.filter {
+      [.read, .cas].contains($0.function) && $0.consistency == .linearizable
+    }
+    let answered = allReads.filter { $0.outcome == .ok || $0.outcome == .mismatch }
+    let losses = clients.dataLosses
+    let begin = losses.map(\.from).max()?.nanoseconds ?? 0
+    let writes = history.operations.filter { $0.function != .read && $0.outcome == .ok }
+    // `LossWitness` can keep a key from being overwritten only once its write has been acknowledged.
+    let hasOldData = writes.contains { (processes == nil ? $0.call : $0.end) < begin }
+    guard let last = losses.endingLast, hasOldData else {
+      return Evidence(.reads, at: answered.map { Instant(nanoseconds: $0.call) })
+    }
+    // The reads of the settle phase do not replace final reads that the scenario disabled.
+    let lacksFinalReads =
+      processes != nil && clients.scenario.workload.map { $0.isGenerated && !$0.hasFinalReads } == true
+    let end = lacksFinalReads ? clients.scenario.duration.count : .max
+    var restartedAt = (last.until ?? .never).nanoseconds
+    // An action can continue after restarting its last server.
+    if let start = processes?.serverStarts.values.max()?.nanoseconds, start >= begin {
+      restartedAt = min(restartedAt, start)
+    }
+    let written = Set(writes.lazy.filter { $0.call < (processes == nil ? begin : restartedAt) }.map(\.key))
+    let reads = allReads.filter { $0.call >= begin && $0.call < end && written.contains($0.key) }
+    // Simulated nodes have disk invariants. On real nodes, overwriting a key hides an earlier data loss.
+    let overwrites = history.operations.filter {
+      processes != nil && $0.call >= restartedAt && $0.outcome == .ok && [.write, .delete].contains($0.function)
+    }
+    let overwrittenAt = Dictionary(overwrites.map { ($0.key, $0.end) }, uniquingKeysWith: min)
+    let revealing = reads.filter {
+      ($0.outcome == .ok || $0.outcome == .mismatch) && $0.call < overwrittenAt[$0.key] ?? .max
+    }
+    // A node's data loss is visible once it restarts. Earlier reads count only if the other nodes served all
+    // requested keys.
+    let requestedMeanwhile = reads.filter { $0.call < restartedAt }.map(\.key)
+    let isReadMeanwhile = Set(revealing.map(\.key)).isSuperset(of: requestedMeanwhile)
+    let counted =
+      answered.filter { $0.call < begin } + revealing.filter { isReadMeanwhile || $0.call >= restartedAt }
+    let times = counted.isEmpty ? [Instant.zero] : counted.map { Instant(nanoseconds: $0.call) }
+    return Evidence(.reads, at: answered.isEmpty ? [] : times, after: [.lastDataLoss])
+  }
+
+  private var noLeaks: CheckResult {
+    let report = processes?.settling?.leaks ?? LeakReport()
+    if let leak = report.leaks.first {
+      return .violated(leak.sentence, clues: [.node(leak.host), .name(leak.resource)])
+    }
+    guard !report.checkedHosts.isEmpty else {
+      return .inconclusive("not checked: no program kept running through \(LeakReport.minFaults) faults")
+    }
+    let hosts = report.checkedHosts.map {
+      Evidence.Observation(of: clients.recording.processes.firstIndex(of: $0), at: clients.end)
+    }
+    return .held("nothing kept growing on \(report.checkedHosts.listed)", Evidence(.nodes, hosts))
   }
 
   /// Reports how many of the expected rare events occurred in this run. The expectation as a whole spans many runs,
   /// so it is evaluated separately, by `SeedTally`.
-  private func sometimes(_ awaited: [Scenario.Mark]) -> Finding {
+  private func sometimes(_ awaited: [Scenario.Mark]) -> CheckResult {
     let met = awaited.count { mark in marks.contains { $0.name == mark.name && $0.count > 0 } }
-    return Finding(
-      name: "sometimes", outcome: .passed,
-      detail:
-        "\(met) of \(awaited.count) events happened in this run; a verdict needs at least "
-        + "\(HumanFormat.count(UInt64(SeedTally.minRunsForRareEvents))) seeds"
-    )
+    let seeds = HumanFormat.count(UInt64(SeedTally.minRunsForRareEvents))
+    return .held(
+      "\(met) of \(awaited.count) events happened in this run; a verdict needs at least \(seeds) seeds",
+      watchedNodes)
   }
 
-  private var safety: Finding {
-    guard let first = violations.first else {
-      let checked = evaluation.remark.isEmpty ? "" : "; \(evaluation.remark)"
-      return Finding(name: "safety", outcome: .passed, detail: "no invariant was violated\(checked)")
-    }
-    return Finding(name: "safety", outcome: .violated, detail: "\(first.invariant) was violated")
+  private var safety: CheckResult {
+    if let first = violations.first { return .violated("\(first.invariant) was violated") }
+    return .held(
+      "no invariant was violated" + (evaluation.remark.isEmpty ? "" : "; \(evaluation.remark)"), watchedNodes)
   }
 
-  private var linearizable: Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "linearizable", outcome: outcome, detail: detail)
+  private var equalReplicas: CheckResult {
+    let firstRead = processes?.settling?.lastRound ?? RequestID.firstFinal
+    switch clients.scenario.workload?.operations.base.compareReplicas(
+      in: clients.recording.history, from: firstRead)
+    {
+    case .passed(let detail)?:
+      let reads = clients.operations.filter { $0.origin == .probe && $0.outcome == .ok }
+      return .held(detail, Evidence(.reads, at: reads.map(\.invoked), after: [.lastDataLoss]))
+    case .violated(let detail)?: return .violated(detail)
+    case .inconclusive(let reason)?: return .inconclusive(reason)
+    case nil: return .inconclusive("not checked: there is no workload")
     }
+  }
+
+  private var linearizable: CheckResult {
     switch linearizability {
     case .linearizable?:
       let left = history.operations.count {
         $0.function == .read && $0.outcome == .ok && $0.consistency != .linearizable
       }
       guard Linearizability.canFail(history) else {
-        return found(
-          .inconclusive,
+        return .inconclusive(
           !Linearizability.isWritten(history)
             ? "not checked: nothing was written, so all reads saw an empty store"
             : left > 0
@@ -152,31 +217,31 @@ struct ExpectationEvaluator {
       }
       let caveat =
         left > 0 ? "; not checked: \(HumanFormat.count(UInt64(left), "read")) in weaker modes such as `stale`" : ""
-      return found(.passed, "the history is linearizable\(caveat)")
-    case .violated(let explanation)?: return found(.violated, explanation.sentence)
-    case .unexplained(let call)?: return found(.violated, call.unexplained)
-    case .inconclusive?, nil: return found(.inconclusive, "the linearizability check exhausted its budget")
+      return .held("the history is linearizable\(caveat)", readsOfOldData)
+    case .violated(let explanation)?: return .violated(explanation.sentence)
+    case .unexplained(let call)?: return .violated(call.unexplained)
+    case .inconclusive?, nil: return .inconclusive("the linearizability check exhausted its budget")
     }
   }
 
-  private func eventually(_ check: EventualCheck) -> Finding {
-    let (outcome, detail): (Finding.Outcome, String) =
-      switch processes?.settling?.commands[check] {
-      case .passed(let time): (.passed, "the command succeeded after \(text(time))")
-      case .failed(let reason): (.violated, "no success within \(text(check.within)): \(reason)")
-      case .couldNotRun(let reason): (.inconclusive, "not checked: \(reason)")
-      case nil: (.inconclusive, "not checked: the run ended before the settle phase")
-      }
-    var finding = Finding(name: "eventually", outcome: outcome, detail: detail)
-    finding.symptom = Symptom(finding.name, [.name(check.shortName)])
-    return finding
+  private func eventually(_ check: EventualCheck) -> CheckResult {
+    switch processes?.settling?.commands[check] {
+    case .passed(let time, let end):
+      .held("the command succeeded after \(text(time))", Evidence(.checks, at: [end], after: [.lastFault]))
+    case .failed(let reason):
+      .violated("no success within \(text(check.within)): \(reason)", clues: [.name(check.shortName)])
+    case .couldNotRun(let reason): .inconclusive("not checked: \(reason)")
+    case nil: .inconclusive("not checked: the run ended before the settle phase")
+    }
   }
 
-  private func session(_ guarantee: SessionGuarantee) -> Finding {
-    let name = guarantee.rawValue.map { $0 == "-" ? "_" : $0 }
+  private func session(_ guarantee: SessionGuarantee) -> CheckResult {
     switch guarantee.check(history) {
-    case .passed: return Finding(name: String(name), outcome: .passed, detail: "satisfied for every client")
-    case .violated(let sentence): return Finding(name: String(name), outcome: .violated, detail: sentence)
+    case .passed where guarantee == .monotonicWrites:
+      let writes = clients.operations.filter { $0.outcome == .ok && !$0.isRead }
+      return .held("satisfied for every client", Evidence(.operations, at: writes.map(\.invoked)))
+    case .passed: return .held("satisfied for every client", reads)
+    case .violated(let sentence): return .violated(sentence)
     case .unchecked:
       let reads = history.operations.filter { $0.function == .read && $0.outcome == .ok }
       let reason =
@@ -188,29 +253,25 @@ struct ExpectationEvaluator {
             && history.operations.contains { $0.function == .append || $0.function == .add }
             ? "this guarantee applies to single values, and the workload writes lists or sets"
             : reads.contains { $0.index > 0 } ? guarantee.uncheckedReason : "no response has a log index"
-      return Finding(name: String(name), outcome: .inconclusive, detail: "not checked: \(reason)")
+      return .inconclusive("not checked: \(reason)")
     }
   }
 
   func text(_ duration: Nanoseconds) -> String { HumanFormat.duration(duration.count) }
 
-  private func converges(within bound: Nanoseconds) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "converges", outcome: outcome, detail: detail)
-    }
+  private func converges(within bound: Nanoseconds) -> CheckResult {
     guard let heal = clients.lastHeal else {
-      return found(.inconclusive, "a fault was still active when the run ended")
+      return .inconclusive("a fault was still active when the run ended")
     }
-    guard heal < clients.end else { return found(.inconclusive, "not checked: the last fault ended with the run") }
-    guard !liveNodes.isEmpty else { return found(.inconclusive, "not checked: no node was up when the run ended") }
+    guard heal < clients.end else { return .inconclusive("not checked: the last fault ended with the run") }
+    guard !liveNodes.isEmpty else { return .inconclusive("not checked: no node was up when the run ended") }
     guard !spreads.isEmpty else {
-      return spreadTerms.nothing.map { found(.passed, $0) }
-        ?? found(.inconclusive, "there was no \(spreadTerms.item) to spread")
+      return spreadTerms.nothing.map { .held($0, watchedNodes) }
+        ?? .inconclusive("there was no \(spreadTerms.item) to spread")
     }
     if let lost = figures.first(where: { $0.measure == spreadTerms.lost })?.value(.max), lost > 0 {
       let gone = "lost: no node has \(lost == 1 ? "it" : "them") anymore"
-      return found(
-        .violated,
+      return .violated(
         "\(HumanFormat.count(UInt64(lost), "acknowledged \(spreadTerms.item)")) \(lost == 1 ? "is" : "are") \(gone)"
       )
     }
@@ -226,57 +287,52 @@ struct ExpectationEvaluator {
         if time > bound {
           if spread.isAcknowledged, spread.knownAt.allSatisfy({ $0 == nil }) {
             let what = spreadTerms.name(spread, clients.recording.processes)
-            return found(
-              .violated,
+            return .violated(
               "no node has \(what), which was acknowledged \(text(clients.end - spread.begunAt)) before the end")
           }
           let what = reached == nil ? "needed more than" : "needed"
           let name = clients.recording.processes[node]
-          var finding = found(
-            .violated,
+          return .violated(
             "\(name) \(what) \(text(time)) to learn \(spreadTerms.name(spread, clients.recording.processes)), "
-              + "expected within \(text(bound))")
-          finding.node = name
-          return finding
+              + "expected within \(text(bound))", clues: [.node(name)])
         }
         if reached == nil { undecided += 1 } else { slowest = max(slowest, time) }
       }
     }
     guard undecided == 0 else {
-      return found(.inconclusive, "the run ended while some \(spreadTerms.item)s were still spreading")
+      return .inconclusive("the run ended while some \(spreadTerms.item)s were still spreading")
     }
-    return found(.passed, "every live node knew \(spreadTerms.everything) within \(text(slowest))")
+    let known = liveNodes.map { node in
+      Evidence.Observation(of: node, at: requiredSpreads.compactMap { $0.knownAt[node] }.max() ?? clients.end)
+    }
+    return .held("every live node knew \(spreadTerms.everything) within \(text(slowest))", Evidence(.nodes, known))
   }
 
-  private func measure(_ bound: Scenario.MeasureBound) -> Finding {
-    let name = bound.measure.name + bound.operations.nameSuffix
+  private func measure(_ bound: Scenario.MeasureBound) -> CheckResult {
     let limit = bound.bound.number
     let figures = bound.operations == .all ? figures : clients.clientFigures(of: bound.operations)
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: name, outcome: outcome, detail: detail)
-    }
     let observed = figures.first { $0.measure == bound.measure }
     let isWithinLimit = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
     if bound.measure == .unavailability, bound.direction == .atMost, isWithinLimit,
       let pause = unobserved(beyond: bound)
     {
-      return found(
-        .inconclusive,
+      return .inconclusive(
         "not checked: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
     }
     guard let observed, let range = observed.range(bound.statistic) else {
       // The service was used and had no outage of `minOutage` or longer, so any limit of at least that length
       // is satisfied.
-      let shortest = ClientMeasures.minOutage
+      let shortest = Timeline.minOutage
       if bound.measure == .unavailability, bound.direction == .atMost, limit >= Double(shortest.count),
         figures.contains(where: { $0.measure == .availability && $0.count > 0 })
       {
         let seen =
           observed?.resolution.map { "no outage was seen, and clients paused for up to \(bound.text($0))" }
           ?? "always below \(text(shortest))"
-        return found(.passed, "\(seen), expected at most \(bound.text(limit))")
+        let operations = clients.timeline(of: bound.operations).attempts.map(\.invoked)
+        return .held("\(seen), expected at most \(bound.text(limit))", Evidence(.operations, at: operations))
       }
-      return found(.inconclusive, "nothing was observed")
+      return .inconclusive("nothing was observed")
     }
     let least = range.lowerBound
     let greatest = range.upperBound
@@ -302,27 +358,31 @@ struct ExpectationEvaluator {
       outcome = .inconclusive
       qualifier = " or more (the last outage had not ended when the clients stopped)"
     }
-    return found(
-      outcome,
-      "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))")
+    let detail =
+      "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))"
+    let values = repeatElement(clients.end, count: observed.count + observed.unfinished.count)
+    return switch outcome {
+    case .passed: .held(detail, Evidence(.values, at: values))
+    case .violated: .violated(detail)
+    case .inconclusive: .inconclusive(detail)
+    }
   }
 
   /// Returns the length of the longest period in which real clients were idle, if it exceeds `bound`, and otherwise
   /// nil. An outage that violates the bound could go unnoticed during such a period.
   private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
     guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
-    let pause = clients.longestUnobserved(
-      clients.operations.filter { bound.operations.contains($0.name.description) })
+    let pause = clients.longestUnobserved(of: bound.operations)
     return Double(pause.count) > bound.bound.number ? pause : nil
   }
 
   private func hasOpenOutage(of kinds: Scenario.Operations) -> Bool {
-    clients.outages(of: clients.operations.filter { kinds.contains($0.name.description) }).contains(where: \.isOpen)
+    clients.timeline(of: kinds).outages.contains(where: \.isOpen)
   }
 }
 
 extension Scenario.Expectation {
-  /// The expectation's key in a scenario's `expect`.
+  /// The key in a scenario's `expect` that says what is checked.
   package var name: String {
     switch self {
     case .safety: "safety"
@@ -333,9 +393,8 @@ extension Scenario.Expectation {
     case .committedReads: "committed_reads"
     case .isolation(let isolationCriterion): isolationCriterion.name
     case .equalReplicas: "equal_replicas"
-    case .recovers: "recovers"
+    case .recovers, .recoversDuring: "recovers"
     case .converges: "converges"
-    case .heals: "heals"
     case .available: "available"
     case .redundancy: "redundancy"
     case .measure(let bound): bound.measure.name
@@ -381,212 +440,32 @@ extension EventualCheck {
   }
 }
 
-// MARK: - Recovery
-
-extension ExpectationEvaluator {
-  func recovers(within bound: Nanoseconds, _ kinds: Scenario.Operations) -> Finding {
-    guard clients.scenario.operationWindow != nil else { return healthRecovers(within: bound) }
-    let findings = [serviceRecovers(within: bound, kinds)] + (health.isEmpty ? [] : [healthRecovers(within: bound)])
-    return findings.first { $0.outcome == .violated } ?? findings.first { $0.outcome != .passed } ?? findings[0]
-  }
-
-  /// Checks that, during fault-free periods, no health check goes longer than `bound` without passing.
-  private func healthRecovers(within bound: Nanoseconds) -> Finding {
-    var periods = [Range<Instant>]()
-    var heal = clients.recording.readyAt
-    for fault in clients.recording.faults.flatMap(\.occurrences).sorted(by: { $0.from < $1.from }) {
-      if heal < fault.from { periods.append(heal..<fault.from) }
-      heal = max(heal, fault.until ?? .never)
-    }
-    if heal < clients.end { periods.append(heal..<clients.end) }
-    for record in health {
-      for period in periods {
-        let passes = record.results.filter { $0.failure == nil && period.contains($0.at) }.map(\.at)
-        let gaps = zip([period.lowerBound] + passes, passes + [period.upperBound])
-        guard let (from, to) = gaps.first(where: { $1 - $0 > bound + record.delay }) else { continue }
-        let reason =
-          record.results.last { $0.at < to }?.failure
-          ?? FailureReason("its server was not running", [.kind("its-server-was-not-running")])
-        let name = clients.recording.processes[record.process]
-        let detail =
-          "\(name) was not healthy for \(text(to - from)) without a fault, from "
-          + "\(HumanFormat.moment(from.nanoseconds)) on, expected at most \(text(bound)): \(reason)"
-        let hasRecovered = record.results.contains { $0.failure == nil && $0.at >= to }
-        let clues: [Clue] = hasRecovered ? [.kind("late")] : reason.clues
-        return Finding(violated: "recovers", detail: detail, clues: [.node(name)] + clues)
-      }
-    }
-    let open = health.filter { record in record.results.last.map { $0.failure != nil || $0.at < heal } ?? true }
-    guard open.isEmpty, !health.isEmpty else {
-      let names = open.isEmpty ? "any node" : open.map { clients.recording.processes[$0.process] }.listed
-      return Self.recovers(
-        .inconclusive, "not checked: the run ended before the health check of \(names) passed again")
-    }
-    return Self.recovers(
-      .passed,
-      "\(HumanFormat.count(UInt64(health.count), "health check")) passed within \(text(bound)) after \(clients.hadFaults ? "each heal" : healed)"
-    )
-  }
-
-  /// Checks that the cluster serves reads and writes after the last heal. For real programs, also checks each
-  /// server and key.
-  private func serviceRecovers(within bound: Nanoseconds, _ kinds: Scenario.Operations) -> Finding {
-    guard let heal = clients.recoveryStart else {
-      return Self.recovers(.inconclusive, "a fault was still active when the run ended")
-    }
-    let whole = groupRecovers(within: bound, kinds, after: heal)
-    guard let audit = ServiceAudit(clients) else { return whole }
-    let finding = partsRecover(audit, within: bound, kinds, after: heal, whole)
-    guard finding.outcome == .violated, let reason = audit.notServing else { return finding }
-    return Self.recovers(.inconclusive, "not checked: \(reason)")
-  }
-
-  private static func recovers(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-    Finding(name: "recovers", outcome: outcome, detail: detail)
-  }
-
-  /// A slow recovery is another bug than an outage that does not end, and so are outages with different errors.
-  private func violation(_ detail: String, _ wait: ClientMeasures.RecoveryTime) -> Finding {
-    let error = clients.scenario.cluster.program.kind.usesRealProcesses ? wait.lastError : nil
-    let clues: [Clue] = wait.hasRecovered ? [.kind("late")] : error?.clues ?? []
-    var finding = Finding(violated: "recovers", detail: detail, clues: clues)
-    if let heal = clients.lastHeal, let (bound, _) = clients.scenario.recovery,
-      !clients.operations.contains(where: { heal <= $0.invoked && $0.invoked <= heal + bound })
-    {
-      finding.symptom?.variant = "no request in time"
-    }
-    return finding
-  }
-
-  private func groupRecovers(within bound: Nanoseconds, _ kinds: Scenario.Operations, after heal: Instant)
-    -> Finding
-  {
-    let waits = clients.recovery(of: kinds)
-    let noOperation = "no operation" + (kinds == .all ? "" : " (\(kinds.rawValue))")
-    func subject(_ name: StaticText) -> String {
-      waits.contains(where: \.wait.hasRecovered) ? "no \(name)" : noOperation
-    }
-    if let (name, wait) = waits.filter({ $0.wait.lower > bound }).max(by: { $0.wait.time < $1.wait.time }) {
-      let detail =
-        wait.hasRecovered
-        ? "\(formatted(wait, after: heal)), expected within \(text(bound))"
-        : "\(subject(name)) succeeded in the \(formatted(wait, after: heal))" + lastError(of: wait)
-      guard let stall else { return violation(detail, wait) }
-      let explained = "\(detail): \(stall.sentence)"
-      return stall.isUnavoidable ? Self.recovers(.inconclusive, explained) : violation(explained, wait)
-    }
-    if let (name, wait) = waits.first(where: { !$0.wait.hasRecovered }) {
-      return Self.recovers(
-        .inconclusive,
-        "not checked: \(subject(name)) succeeded, but clients tried for only \(formatted(wait, after: heal))"
-      )
-    }
-    if let wait = waits.map(\.wait).first(where: { $0.upper > bound }) {
-      return Self.recovers(
-        .inconclusive,
-        "not checked: recovery took between \(text(wait.lower)) and \(text(wait.upper)) after \(healed), "
-          + "and requests were too infrequent to tell whether that was within \(text(bound))")
-    }
-    guard let slowest = waits.map(\.wait).max(by: { $0.time < $1.time }) else {
-      return Self.recovers(.inconclusive, "\(noOperation) other than a local read was invoked after \(healed)")
-    }
-    return Self.recovers(.passed, "\(formatted(slowest, after: heal)), within \(text(bound))")
-  }
-
-  private func partsRecover(
-    _ audit: ServiceAudit, within bound: Nanoseconds, _ kinds: Scenario.Operations, after heal: Instant,
-    _ whole: Finding
-  ) -> Finding {
-    guard whole.outcome != .violated else { return whole }
-    let targets = audit.recoveryTargets(kinds, after: heal)
-    let late = audit.late(targets, beyond: bound)
-    if let part = late.first, let wait = part.wait {
-      let others = late.count { $0.isServer == part.isServer } - 1
-      let more = others > 0 ? " (and \(others) similar)" : ""
-      let detail =
-        wait.hasRecovered
-        ? "the first operation \(part.phrase)\(more) succeeded \(formatted(wait, after: heal)), expected within \(text(bound))"
-        : "no operation \(part.phrase)\(more) succeeded in the \(formatted(wait, after: heal))"
-      return violation(detail + lastError(of: wait), wait)
-    }
-    // A recurring outage counts even if it ends during the settle phase.
-    let untilSettled = Array(clients.operations.prefix { clients.isPlanned($0) || !$0.isServed })
-    let failureStreaks =
-      audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
-    if let streak = failureStreaks.first(where: { $0.hasServed && $0.length > bound }) {
-      return Finding(violated: "recovers", detail: streak.sentence, clues: streak.lastError?.clues ?? [])
-    }
-    guard whole.outcome == .passed else { return whole }
-    for part in targets where part.isServer {
-      guard let wait = part.wait, wait.hasRecovered, wait.failures > 0, wait.upper > bound else { continue }
-      return Self.recovers(
-        .inconclusive,
-        "not checked: operations \(part.phrase) succeeded again between \(text(wait.lower)) and \(text(wait.upper)) after "
-          + "\(healed), and requests were too infrequent to tell whether that was within \(text(bound))")
-    }
-    let open = targets.filter { $0.wait?.hasRecovered != true }
-    // With many keys, it is normal that some get no further request, or fail once while a server starts.
-    if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.minSignificantFailures }
-    ) {
-      let detail =
-        part.wait.map { "succeeded, but clients tried for only \(formatted($0, after: heal))" + lastError(of: $0) }
-        ?? "was invoked after \(healed)"
-      return Self.recovers(.inconclusive, "not checked: no operation \(part.phrase) \(detail)")
-    }
-    guard !open.isEmpty else { return whole }
-    return Self.recovers(.passed, whole.detail + "; not checked: some keys that got too few requests")
-  }
-
-  /// Formats a recovery time, such as `2.10 s after the last heal`.
-  private func formatted(_ wait: ClientMeasures.RecoveryTime, after heal: Instant) -> String {
-    guard wait.since == heal else {
-      return "\(text(wait.time)) after the first request, which came \(text(wait.since - heal)) after \(healed)"
-    }
-    let precision = wait.lower < wait.time ? " (at least \(text(wait.lower)) at this rate of operations)" : ""
-    return "\(text(wait.time)) after \(healed)\(precision)"
-  }
-
-  private func lastError(of wait: ClientMeasures.RecoveryTime) -> String {
-    guard clients.scenario.cluster.program.kind.usesRealProcesses, let error = wait.lastError else { return "" }
-    return "; the last error was: \(error)"
-  }
-
-  private var healed: String {
-    guard let core else { return clients.hadFaults ? "the last heal" : "the start (no fault was injected)" }
-    let names = core.map { clients.recording.processes[$0] }
-    return core.count <= 8 ? "the core, \(names.listed), healed" : "a core of \(core.count) nodes healed"
-  }
-}
-
 // MARK: - Healing
 
 extension ExpectationEvaluator {
-  func heals(_ kinds: [String], within bound: Nanoseconds) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "heals", outcome: outcome, detail: detail)
-    }
-    if let harm = healing?.harm { return found(.violated, harm) }
+  func recovers(during kinds: [String], within bound: Nanoseconds) -> CheckResult {
+    if let harm = healing?.harm { return .violated(harm) }
     let injections = healing?.injections.filter { kinds.contains($0.kind) } ?? []
-    if let miss = injections.lazy.compactMap({ self.miss(of: $0, bound) }).first { return found(.violated, miss) }
+    if let miss = injections.lazy.compactMap({ self.miss(of: $0, bound) }).first { return .violated(miss) }
     let restored = injections.filter { $0.restored != nil }
     // Each kind needs at least one evaluated fault, because recovery from one kind proves nothing about another.
     for kind in kinds where !restored.contains(where: { $0.kind == kind }) {
       if let short = injections.first(where: { $0.kind == kind && $0.until - $0.from < bound }) {
-        return found(
-          .inconclusive, "the \(kind) ended after \(text(short.until - short.from)), before the healing deadline")
+        return .inconclusive(
+          "the \(kind) ended after \(text(short.until - short.from)), before the healing deadline")
       }
-      return found(.inconclusive, "there were too few requests for the nodes that '\(kind)' affected")
+      return .inconclusive("there were too few requests for the nodes that '\(kind)' affected")
     }
     let slowest = restored.compactMap(\.restored).max() ?? .zero
     guard slowest <= bound else {
-      return found(
-        .inconclusive,
+      return .inconclusive(
         "no request failed after \(text(bound)), but the next request came only after \(text(slowest))")
     }
     let baseline = restored.map(\.baselineFailureRate).max() ?? 0
     let caveat =
       baseline > 0 ? ", except the \(HumanFormat.percent(100 * baseline)) that also fail without faults" : ""
-    return found(.passed, "service was restored after at most \(text(slowest)), within \(text(bound))\(caveat)")
+    let evidence = Evidence(.operations, at: restored.map { $0.from + ($0.restored ?? .zero) })
+    return .held("service was restored after at most \(text(slowest)), within \(text(bound))\(caveat)", evidence)
   }
 
   /// Describes how a fault missed its healing deadline. Returns nil if the fault was healed in time, or if the run

@@ -5,6 +5,7 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 import FaultlineWorkloads
 
 /// The results of the workload checker and the transaction isolation checker for a run.
@@ -34,7 +35,7 @@ struct HistoryEvaluation {
     let events = reads.isEmpty ? recording.history : (recording.history + reads).sorted { $0.at < $1.at }
     do {
       // The register workload has no invariant of its own.
-      if scenario.checksStore || !(workload is Register) {
+      if scenario.checksData || !(workload is Register) {
         history = try History(events, processes: recording.processes, workload.vocabulary)
         take(workload.check(history), recording, until: end)
         // Replicas had time to converge only if all servers recovered.
@@ -72,40 +73,23 @@ struct HistoryEvaluation {
     }
   }
 
-  func finding(on isolationCriterion: IsolationCriterion) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: isolationCriterion.name, outcome: outcome, detail: detail)
-    }
+  /// - Parameter reads: the evidence of a pass.
+  func result(of criterion: IsolationCriterion, _ reads: Evidence) -> CheckResult {
     guard let (anomalies, hasContention) = isolation else {
-      return found(.inconclusive, "not checked: the history is not valid")
+      return .inconclusive("not checked: the history is not valid")
     }
-    switch anomalies.verdict(on: isolationCriterion) {
+    switch anomalies.verdict(on: criterion) {
     case .violated(let proofs):
-      let detail = "\(proofs[0].name): \(proofs[0].brief)"
-      return Finding(violated: isolationCriterion.name, detail: detail, clues: [.name(proofs[0].name)])
-    case .inconclusive(let inconclusiveReason): return found(.inconclusive, inconclusiveReason)
+      return .violated("\(proofs[0].name): \(proofs[0].brief)", clues: [.name(proofs[0].name)])
+    case .inconclusive(let reason): return .inconclusive(reason)
     case .passed where !hasContention:
-      return found(
-        .inconclusive, "no two transactions used a key at the same time; use more clients or a higher rate")
-    case .passed(let detail): return found(.passed, detail + (anomalies.summary.map { "; \($0)" } ?? ""))
+      return .inconclusive("no two transactions used a key at the same time; use more clients or a higher rate")
+    case .passed(let detail): return .held(detail + (anomalies.summary.map { "; \($0)" } ?? ""), reads)
     }
   }
 
   /// A summary of the transaction anomalies and the isolation levels that they rule out; nil if there are none.
   var anomalies: String? { isolation?.anomalies.summary }
-}
-
-extension Scenario {
-  fileprivate var checksStore: Bool {
-    expectations.contains {
-      switch $0 {
-      case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
-      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .available, .redundancy, .measure,
-        .eventually, .noLeaks, .invariant, .sometimes:
-        false
-      }
-    }
-  }
 }
 
 extension ClientMeasures {
@@ -118,7 +102,7 @@ extension ClientMeasures {
       return isNeeded
         ? ["the run has no final reads; extend it beyond the end of the workload and the faults"] : []
     }
-    let reads = operations.filter { recording.history[$0.invocation].operation >= RequestID.firstFinal }
+    let reads = operations.filter { $0.origin == .probe }
     let missing = reads.count { $0.outcome == nil } + times.count { $0 > end }
     guard missing == 0 else {
       return ["the run ended before \(missing) of its \(times.count) final reads; increase the duration"]
@@ -127,19 +111,9 @@ extension ClientMeasures {
     guard lastHeal ?? .never <= first else { return ["the final reads began before the last fault ended"] }
     let failed = reads.filter { !$0.isServed }
     guard let last = failed.last else { return [] }
-    let server = field("server", of: last).map { " on \($0)" } ?? ""
+    let server = last.server.map { " on \($0)" } ?? ""
     return [
-      "\(failed.count) of the \(times.count) final reads failed, the last one\(server) with: \(error(of: last)?.description ?? "no error")"
+      "\(failed.count) of the \(times.count) final reads failed, the last one\(server) with: \(last.error?.description ?? "no error")"
     ]
-  }
-}
-
-extension Finding {
-  init(_ name: String, _ verdict: HistoryVerdict<String>) {
-    switch verdict {
-    case .passed(let detail): self.init(name: name, outcome: .passed, detail: detail)
-    case .violated(let detail): self.init(name: name, outcome: .violated, detail: detail)
-    case .inconclusive(let detail): self.init(name: name, outcome: .inconclusive, detail: detail)
-    }
   }
 }

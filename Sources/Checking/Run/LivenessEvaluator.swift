@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// Converts recovery failures of real programs into findings. A failure is a violation unless the scenario, a
 /// client or an unfinished action may have caused it.
@@ -23,63 +24,84 @@ struct LivenessEvaluator {
     self.interrupted = interrupted
   }
 
-  private var occurrences: [FaultRecord.Occurrence] { clients.recording.faults.flatMap(\.occurrences) }
+  private var occurrences: [FaultRecord.Occurrence] { clients.faults }
 
-  /// Evaluates the default liveness checks, and returns at most one finding for each check that did not pass. May
-  /// perform a baseline run for comparison.
-  func findings(while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> [Finding] {
+  /// Evaluates the default checks, and returns one finding for each different failure.
+  func findings(covering faults: FaultsToCover) -> [Finding] {
     guard let processes, let report = processes.settling, processes.limit == nil else { return [] }
-    let skipped = run.scenario.settle.skipped
-    var failures = (hungTests + report.failures).filter { !skipped.contains($0.check) }
-    let firstFault = occurrences.map(\.from).min() ?? .never
-    let earlyExits = skipped.contains(.workerKeepsRunning) ? [] : processes.finished.filter { $0.at >= firstFault }
-    let isUnproven = !failures.isEmpty && !failures.contains(where: \.hasWorked)
-    var baseline: RecoveryRecord?
-    if isUnproven || !earlyExits.isEmpty {
-      let length = earlyExits.last.map { $0.at - clients.recording.readyAt } ?? .zero
-      baseline = try run.scenario.baseline(seed: run.seed, lastingAtLeast: length, while: shouldContinue)?.recovery
+    let failures = (hungTests + report.failures).filter { !run.scenario.settle.skipped.contains($0.check) }
+    guard !failures.isEmpty else {
+      return [service.map { Finding(Finding.service, $0, covering: faults) }].compactMap(\.self).filter {
+        $0.outcome != .passed
+      }
     }
-    for exit in earlyExits where baseline?.finished.contains(exit.process) == false {
-      let detail =
-        "at \(HumanFormat.moment(exit.at.nanoseconds)), \(clients.recording.processes[exit.process]) \(exit.detail). "
-        + "Without faults, it keeps running"
-      failures.insert(
-        .init(.workerKeepsRunning, detail, clues: [.node(clients.recording.processes[exit.process])]), at: 0)
-    }
-    var reported: Set<String> = []
-    let findings = failures.map { finding(for: $0, report, worksWithoutFaults: baseline?.isComplete == true) }
+    let findings = failures.map { finding(for: $0, report) }
     let violated = findings.filter { $0.outcome == .violated }
-    return (violated.isEmpty ? findings : violated).filter { reported.insert($0.name).inserted }
+    var reported: Set<String> = []
+    return (violated.isEmpty ? findings : violated).filter { reported.insert($0.symptom?.id ?? $0.name).inserted }
   }
 
-  private func finding(for failure: SettleReport.Failure, _ report: SettleReport, worksWithoutFaults: Bool)
-    -> Finding
-  {
+  private func finding(for failure: SettleReport.Failure, _ report: SettleReport) -> Finding {
     guard report.damagedNodes.isEmpty else {
       let reason = "a fault had damaged the files of \(report.damagedNodes.listed), and \(failure.detail)"
-      return Finding(name: Finding.service, outcome: .inconclusive, detail: reason)
+      return Finding(inconclusive: Finding.service, reason)
     }
-    let misconfiguration = failure.hasWorked || worksWithoutFaults ? nil : "it never worked, so check the scenario"
-    guard let alternativeCause = failure.alternativeCause ?? actionCause(of: failure) ?? misconfiguration else {
+    guard let alternativeCause = failure.alternativeCause ?? actionCause(of: failure) else {
       return Finding(violated: failure.check.rawValue, detail: failure.detail, clues: failure.clues)
     }
-    return Finding(
-      name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(alternativeCause))")
+    return Finding(inconclusive: Finding.liveness, "\(failure.detail) (\(alternativeCause))")
+  }
+
+  /// What the attempts of a run without failures have shown; nil if nothing uses the system.
+  private var service: CheckResult? {
+    let scenario = clients.scenario
+    let hasClients = scenario.workload != nil && !scenario.isSuite
+    let attempts = clients.attempts().attempts.filter { !hasClients || $0.origin != .healthCheck }
+    guard !scenario.settle.skipped.contains(.serviceRecovers), hasClients || !attempts.isEmpty else { return nil }
+    if let reason = hasClients ? setupProblem : nil { return .inconclusive(reason) }
+    let times = attempts.filter(\.isServed).map { scenario.areFaultsStartedByTests ? $0.ended : $0.invoked }
+    return .held("", Evidence(hasClients ? .operations : .checks, at: times, after: [.lastFault]))
+  }
+
+  /// Says why the faults did not meet a working system; nil if they did.
+  var setupProblem: String? {
+    guard let workload = clients.scenario.workload, !workload.isSuite else { return nil }
+    let timeline = clients.attempts().filter { $0.origin == .workload }
+    let names = clients.recording.processes
+    func lastError(of attempts: [Attempt]) -> String {
+      attempts.last(where: \.hasFailed)?.error.map { "; the last error was: \($0)" } ?? ""
+    }
+    guard !timeline.attempts.isEmpty else { return "no client began an operation" }
+    guard timeline.attempts.contains(where: \.isServed) else {
+      return "no operation succeeded" + lastError(of: timeline.attempts)
+    }
+    if !workload.isGenerated {
+      let active = Set(timeline.attempts.map(\.client))
+      let silent = names.indices.dropFirst(clients.scenario.cluster.nodes.count).prefix(workload.clients).filter {
+        !active.contains($0)
+      }
+      if !silent.isEmpty { return "\(silent.map { names[$0] }.listed) reported no operation" }
+    }
+    // Generated faults may begin at any time.
+    guard run.requiredFaults == .all, let firstFault = occurrences.map(\.from).min() else { return nil }
+    return timeline.filter { $0.ended < firstFault }.unserved.first.map { subject, attempts in
+      "no \(subject.phrase(names)) succeeded before the first fault, at \(HumanFormat.moment(firstFault.nanoseconds))"
+        + lastError(of: attempts)
+    }
   }
 
   /// The tests that timed out even though no fault was active during the second half of their run time.
   private var hungTests: [SettleReport.Failure] {
-    let timeout = FailureReason.timeout.description
-    let timedOut = clients.operations.filter { $0.name == "test" && clients.error(of: $0)?.description == timeout }
+    let timedOut = clients.operations.filter { $0.name == "test" && $0.error?.clues == FailureReason.timeout.clues }
     return timedOut.compactMap { test in
       let lastFault = occurrences.filter { $0.from < test.ended }.map { $0.until ?? test.ended }.max() ?? .zero
       let length = test.ended - test.invoked
       guard test.ended - lastFault >= length / 2 else { return nil }
-      let client = clients.recording.processes[clients.recording.history[test.invocation].process]
-      return .init(
-        .testEnds,
-        "the test that \(client) began at \(HumanFormat.moment(test.invoked.nanoseconds)) hung until its timeout of "
-          + HumanFormat.duration(length.count))
+      let start = HumanFormat.moment(test.invoked.nanoseconds)
+      let detail =
+        "the test that \(clients.recording.processes[test.client]) began at \(start) hung until its timeout of "
+        + HumanFormat.duration(length.count)
+      return .init(.serviceRecovers, detail, clues: [.kind("test-hangs")])
     }
   }
 
@@ -106,10 +128,12 @@ struct LivenessEvaluator {
     "the cause may be an unfinished action: \(action.sentence)"
   }
 
-  /// Downgrades a recovery violation to inconclusive if the system never recovered and the servers may not be the
-  /// cause.
+  /// Downgrades a recovery violation to inconclusive if the servers may not be the cause.
   func downgrade(_ finding: Finding) -> Finding {
     guard finding.outcome == .violated, let report = processes?.settling else { return finding }
+    if finding.name == "recovers", let problem = setupProblem {
+      return Finding(inconclusive: finding.name, "not checked: \(problem)")
+    }
     let isPermanent =
       finding.name == "eventually" || finding.isAboutLaggingNode
       || ["recovers", "available"].contains(finding.name) && !report.failures.isEmpty
@@ -117,39 +141,78 @@ struct LivenessEvaluator {
     guard isPermanent,
       let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause ?? damage
     else { return finding }
-    return Finding(name: finding.name, outcome: .inconclusive, detail: "\(finding.detail) (\(alternativeCause))")
+    return Finding(inconclusive: finding.name, "\(finding.detail) (\(alternativeCause))")
   }
 
-  /// Turns a violation caused by a server exit into an inconclusive finding if an unfinished operator action, such
-  /// as a member removal, may explain the exit.
-  func downgrade(_ violations: [Violation]) -> (violations: [Violation], downgraded: Finding?) {
-    guard let first = violations.first, first.invariant == "process-runs",
-      let action = interrupted.first(where: { $0.partiallyChangedHosts.contains { $0.index == first.process } })
-    else { return (violations, nil) }
-    let detail = "\(first.detail) (\(Self.alternativeCause(for: action)))"
+  /// Turns the first violation into an inconclusive finding if the system may not be its cause.
+  func downgrade(_ violations: [Violation], while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> (
+    violations: [Violation], downgraded: Finding?
+  ) {
+    guard let first = violations.first, let cause = try alternativeCause(of: first, while: shouldContinue) else {
+      return (violations, nil)
+    }
     let others = violations.filter { $0.process != first.process || $0.invariant != first.invariant }
-    return (others, Finding(name: Finding.liveness, outcome: .inconclusive, detail: detail))
+    return (others, Finding(inconclusive: Finding.liveness, "\(first.detail) (\(cause))"))
+  }
+
+  private func alternativeCause(of violation: Violation, while shouldContinue: @escaping () -> Bool)
+    throws(Interrupted)
+    -> String?
+  {
+    // A server may exit because an unfinished action has removed it from its cluster.
+    if violation.invariant == "process-runs" {
+      return interrupted.first { $0.partiallyChangedHosts.contains { $0.index == violation.process } }
+        .map(Self.alternativeCause)
+    }
+    // A client that cannot parse a response may not speak the server's format.
+    guard processes?.violations.contains(violation) == true,
+      ["replies-are-valid", "output-is-valid"].contains(violation.invariant),
+      violation.process >= run.scenario.cluster.nodes.count
+    else { return nil }
+    let lost = clients.operations.last { $0.client == violation.process && !$0.isServed }?.name
+    let hasParsed = clients.recording.history.contains { event in
+      event.kind == .outcome(.ok) && event.name == lost
+        && !event.fields.contains { $0.name == "value" && $0.value == .null }
+    }
+    guard !hasParsed, try run.scenario.baseline(seed: run.seed, while: shouldContinue)?.verdict != .pass else {
+      return nil
+    }
+    return SettleReport.Failure.neverWorked
   }
 }
 
 extension Finding {
-  /// Whether this is a violation of `catch_up`, or of the part of `consensus` that checks the same.
+  /// Whether a node did not catch up, or repeated work without progress.
   fileprivate var isAboutLaggingNode: Bool {
-    [NodeInvariant.Kind.catchUp, .consensus].contains {
-      $0.rawValue == name && symptom?.id.hasPrefix(Symptom(name).id) == true
-    }
+    [NodeInvariant.Kind.converges, .consensus].contains { $0.rawValue == name } && invariant == nil
   }
 }
 
 extension Scenario {
   /// Reruns the scenario without faults as a baseline. Returns nil if the scenario has no faults to remove.
-  func baseline(
-    seed: UInt64, lastingAtLeast length: Nanoseconds = .zero, while shouldContinue: @escaping () -> Bool
-  )
-    throws(Interrupted) -> RunResult?
-  {
-    guard var baseline = withoutFaults else { return nil }
-    baseline.duration = max(duration, length)
+  func baseline(seed: UInt64, while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> RunResult? {
+    guard let baseline = withoutFaults else { return nil }
     return try Run(baseline, seed: seed, telemetry: .off).perform(progress: { _ in shouldContinue() })
+  }
+
+  /// Measures the errors of a run without any fault or action.
+  func baselineTolerance(seed: UInt64, while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> Tolerance
+  {
+    let baseline = changed {
+      $0.faults = []
+      $0.choices = []
+      $0.expectations = []
+    }
+    let result = try Run(baseline, seed: seed, telemetry: .off, digests: false).perform(progress: { _ in
+      shouldContinue()
+    })
+    return Tolerance(baseline: ClientMeasures(result).attempts())
+  }
+}
+
+extension ClientMeasures {
+  init(_ result: RunResult) {
+    let scenario = result.scenario.delayed(by: result.recording.readyAt - .zero)
+    self.init(scenario: scenario, recording: result.recording, end: result.end, processes: result.recovery)
   }
 }

@@ -2,50 +2,64 @@ import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// A record of how real programs recovered from faults, for reports and diagnoses.
 package struct RecoveryRecord: Hashable, Sendable {
-  struct HealthCheck: Hashable, Sendable {
-    let process: Int
-    let at: Instant
-    let hasPassed: Bool
-  }
-
   /// The server exits that were followed by an automatic restart.
   package let exits: [ProcessExit]
   package let failovers: Int
-  /// The indices of the nodes whose command ran to completion.
-  let finished: [Int]
   /// Whether the run completed all phases and the whole system recovered.
   package let isComplete: Bool
   let hasDamagedNodes: Bool
   let waits: [String]
-  let healthChecks: [HealthCheck]
+  let healthChecks: [Attempt]
+  let tolerance: Tolerance?
+  /// Whether anything but the start of a process was observed: an attempt, an assertion, a job or a test.
+  package internal(set) var hasObservedService: Bool
   let calls: [ServiceCall]
   package let dependencies: [Dependency]
   package let leaks: LeakReport
   /// A summary of the settle and verify phases, or nil if they did not complete (see `isComplete`).
-  let sentence: String?
+  var sentence: String?
 
   init(_ report: ProcessReport) {
     exits = report.exits
     failovers = report.failovers
-    finished = report.finished.map(\.process)
     isComplete = report.settling?.failures.isEmpty == true
     hasDamagedNodes = report.settling?.damagedNodes.isEmpty == false
     waits = report.settling?.waits ?? []
-    healthChecks = report.health.flatMap { record in
-      record.results.map { HealthCheck(process: record.process, at: $0.at, hasPassed: $0.failure == nil) }
-    }
+    healthChecks = report.healthChecks
+    tolerance = report.settling?.tolerance
+    hasObservedService =
+      !healthChecks.isEmpty || report.settling?.hasCheckedReadiness == true || report.hasAssertions
+      || !report.finished.isEmpty || exits.contains { $0.reason == .workDone }
     calls = report.calls
     dependencies = report.dependencies
     leaks = report.settling?.leaks ?? LeakReport()
-    sentence = isComplete ? report.settling.map(Self.describe) : nil
   }
 
-  private static func describe(_ report: SettleReport) -> String {
-    let time = report.settlingTime
-    var parts = [time == .zero ? "settled immediately" : "settled in \(HumanFormat.duration(time.count))"]
+  /// A system whose median latency has grown by this factor, and by `minSlowdown`, is reported as slower.
+  private static let slowdownFactor: Int64 = 3
+  private static let minSlowdown = Nanoseconds.milliseconds(10)
+
+  /// Describes how a system has recovered.
+  static func describe(_ report: SettleReport, _ clients: ClientMeasures) -> String {
+    var parts = ["kept running"]
+    if let recovery = clients.recovery(), case let window = recovery.window, !window.isEmpty {
+      let time = recovery.lastError == nil ? nil : recovery.times.map(\.time).max()
+      let served = "served \(HumanFormat.count(UInt64(window.count), "attempt")) as it does without faults"
+      parts = [time.map { "recovered in \(HumanFormat.duration($0.count)), and then \(served)" } ?? served]
+      let firstFault = clients.faults.map(\.from).min() ?? .zero
+      if let after = medianLatency(window),
+        let before = medianLatency(clients.operations.filter { $0.ended < firstFault }),
+        after > max(before * slowdownFactor, before + minSlowdown)
+      {
+        parts.append(
+          "but its median latency stayed at \(HumanFormat.duration(after.count)) instead of \(HumanFormat.duration(before.count))"
+        )
+      }
+    }
     if report.finalReads > 0 { parts.append(HumanFormat.count(UInt64(report.finalReads), "final read")) }
     if report.replacedClients > 0 {
       parts.append(
@@ -55,6 +69,11 @@ package struct RecoveryRecord: Hashable, Sendable {
       parts.append("not verified because of damaged files: \(report.damagedNodes.listed)")
     }
     return parts.joined(separator: ", ")
+  }
+
+  private static func medianLatency(_ attempts: [Attempt]) -> Nanoseconds? {
+    let latencies = attempts.filter { $0.isServed && $0.origin == .workload }.map { $0.ended - $0.invoked }.sorted()
+    return latencies.isEmpty ? nil : latencies[latencies.count / 2]
   }
 
   /// Returns one sentence per restarted node, with its restart count and the cause of its first exit.
@@ -73,7 +92,7 @@ extension RunResult {
     guard verdict == .inconclusive, let recovery, !recovery.hasDamagedNodes else { return false }
     let lacksService = findings.contains { finding in
       guard finding.outcome == .inconclusive else { return false }
-      guard let evidence = finding.evidence, evidence.kind != .reads else {
+      guard let evidence = finding.evidence, [.operations, .checks].contains(evidence.kind) else {
         return finding.name == Finding.liveness
       }
       return (evidence.fault == nil ? evidence.count : evidence.afterFault) == 0

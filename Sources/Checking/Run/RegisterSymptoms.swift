@@ -14,6 +14,7 @@ package struct RegisterSymptoms {
   package static let lostWrite = "lost-write"
   /// A read missed a write that a later read saw.
   package static let staleRead = "stale-read"
+  package static let ids = [unknownValue, failedWriteRead, lostWrite, staleRead]
 
   private let history: History
   /// The first example of each symptom.

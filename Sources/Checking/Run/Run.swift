@@ -174,7 +174,22 @@ package struct Run: Sendable {
     let processes = checker.processes
     recording.exported = processes?.exported ?? recording.exported
     let isComplete = stop == .reached && processes?.limit == nil
-    let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
+    var record = processes.map(RecoveryRecord.init)
+    var clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now, processes: record)
+    var recoveryCheck: RecoveryCheck? {
+      guard isComplete, isReplayable, let (bound, kinds) = scenario.recovery else { return nil }
+      return RecoveryCheck(clients: clients, bound: bound, kinds: kinds)
+    }
+    if clients.hadFaults, recoveryCheck?.needsBaseline == true {
+      guard let tolerance = try? self.scenario.baselineTolerance(seed: seed, while: shouldContinue) else {
+        return nil
+      }
+      clients.baselineTolerance = tolerance
+    }
+    if let report = processes?.settling, clients.hasSettled {
+      record?.sentence = RecoveryRecord.describe(report, clients)
+    }
+    if !clients.operations.isEmpty || processes?.tests != nil { record?.hasObservedService = true }
     let live = liveNodes(of: simulation)
     let spreads = checker.spreads
     let requiredSpreads = spreads.filter { J.mustPropagate($0, to: live, core: simulation.healedCore) }
@@ -215,7 +230,9 @@ package struct Run: Sendable {
       found.append(violation)
     }
     let observed = simulation.violations(besides: found.sorted { $0.at < $1.at })
-    let (violations, downgraded) = liveness.downgrade(observed)
+    guard let (violations, downgraded) = try? liveness.downgrade(observed, while: shouldContinue) else {
+      return nil
+    }
     var linearizability: Linearizability.Verdict?
     if let budget = scenario.searchBudget, let model = scenario.workload?.operations.base.model {
       linearizability = Linearizability(model, budget: budget).check(evaluation.history)
@@ -227,14 +244,13 @@ package struct Run: Sendable {
     marks += processes?.properties ?? []
     var stall: Stall?
     // Real processes are run only once.
-    if isComplete, isReplayable, processes == nil, let (bound, operations) = scenario.recovery,
-      let since = clients.missed(bound, of: operations)
-    {
-      guard case .read(let found) = self.stall(from: since, to: since + bound, while: shouldContinue) else {
+    if processes == nil, let check = recoveryCheck, let since = check.missedSince {
+      guard case .read(let found) = self.stall(from: since, to: since + check.bound, while: shouldContinue) else {
         return nil
       }
       stall = found
     }
+    let faults = clients.faultsToCover(serverStarts: processes?.serverStarts ?? [:])
     let evaluator = ExpectationEvaluator(
       clients: clients, healing: healing, group: study, hasRandomFaults: requiredFaults != .all,
       violations: violations,
@@ -242,18 +258,14 @@ package struct Run: Sendable {
       figures: figures,
       spreads: spreads, requiredSpreads: requiredSpreads, spreadTerms: J.spreadTerms,
       liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, evaluation: evaluation,
-      linearizability: linearizability, processes: processes)
+      linearizability: linearizability, processes: processes, faults: faults)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
     let unread = clients.inconclusiveReasons(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
     let unreached = recording.missedEvents.map(\.sentence) + (processes?.unreachedTriggers ?? [])
     let failed = requiredFaults == .none ? [] : recording.failedActions + unreached
-    // Probes cover every server, so in a hunt it is irrelevant which servers the clients reached between faults.
-    let isProbed = scenario.workload?.isGenerated == true && requiredFaults != .all
-    let isAudited = !isProbed && !scenario.settle.skipped.contains(.serviceRecovers)
-    let unserved = isAudited ? ServiceAudit(clients)?.inconclusiveReasons ?? [] : []
-    var inconclusiveReasons = isComplete ? failed + (processes?.inconclusiveReasons ?? []) + unserved + unread : []
-    guard let defaults = try? liveness.findings(while: shouldContinue) else { return nil }
+    var inconclusiveReasons = isComplete ? failed + (processes?.inconclusiveReasons ?? []) + unread : []
+    let defaults = liveness.findings(covering: faults)
     if defaults.contains(where: { $0.outcome == .violated }) { inconclusiveReasons = [] }
     // Any other reason already explains why the workload check was inconclusive.
     if isComplete, inconclusiveReasons.isEmpty, defaults.isEmpty {
@@ -262,7 +274,7 @@ package struct Run: Sendable {
     var proof = violations.first?.invariant == evaluation.violations.first?.invariant ? evaluation.proof : nil
     proof?.remark = evaluation.anomalies
     let unchecked = inconclusiveReasons.map { reason in
-      var finding = Finding(name: Finding.service, outcome: .inconclusive, detail: reason)
+      var finding = Finding(inconclusive: Finding.service, reason)
       if failed.contains(reason) { finding.isMissedFault = true }
       return finding
     }
@@ -279,7 +291,7 @@ package struct Run: Sendable {
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       crashPoints: processes?.crashPoints ?? [], observations: processes?.observations ?? [],
       files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,
-      requiredFaults: requiredFaults, recovery: processes.map(RecoveryRecord.init),
+      requiredFaults: requiredFaults, recovery: record,
       usage: processes?.usage ?? [])
     if let remark = companion?.remark ?? processes?.remark,
       let first = result.findings.firstIndex(where: { $0.outcome != .passed })

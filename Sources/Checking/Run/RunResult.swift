@@ -8,6 +8,7 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineStorage
 import FaultlineSystem
+import FaultlineTimeline
 import Glibc
 
 /// An event trace recorded during a run. All instances compare equal, so that enabling tracing does not affect
@@ -169,13 +170,13 @@ extension RunResult {
   private var extraFindings: [Finding] {
     let choices = ScenarioWriter.choices(scenario)
     var found = recording.unreachedChoices.map {
-      Finding(name: "choices", outcome: .inconclusive, detail: "the pinned choice \(choices[$0]) was never made")
+      Finding(inconclusive: "choices", "the pinned choice \(choices[$0]) was never made")
     }
     if stop == .budget {
       found.append(
         Finding(
-          name: "event_budget", outcome: .inconclusive,
-          detail: "the run was stopped at its limit of \(HumanFormat.count(events, "event"))"))
+          inconclusive: "event_budget", "the run was stopped at its limit of \(HumanFormat.count(events, "event"))")
+      )
     }
     return found
   }
@@ -184,9 +185,6 @@ extension RunResult {
 // MARK: - Symptoms
 
 extension RunResult {
-  /// The number of allowed exits of one node from which they explain that the cluster did not recover.
-  private static let minExitsOfCrashLoop = 3
-
   /// The symptoms of the failure, starting with the one that the verdict describes; empty if the run did not fail.
   /// Further ones are independent anomalies of the history, or secondary symptoms from other checks.
   package var symptoms: [Symptom] {
@@ -194,12 +192,13 @@ extension RunResult {
     var checks = findings.filter { $0.outcome == .violated && ($0.name != "safety" || violations.isEmpty) }
     // All liveness checks see the same outage.
     let outage = checks.first(where: \.isAboutOutage)
-    checks.removeAll { $0.isAboutOutage && $0 != outage }
+    checks.removeAll { $0.isAboutOutage && $0.name != outage?.name }
     var symptoms = violations.first.map { [symptom(of: $0)] } ?? []
     for check in checks {
       let isSecondary = !symptoms.isEmpty
       for var symptom in self.symptoms(of: check) where !symptoms.contains(where: { $0.id == symptom.id }) {
         symptom.isSecondary = isSecondary
+        symptom.check = check.name
         if isSecondary { symptom.detail = symptom.detail ?? "failed: \(check.name) violated: \(check.detail)" }
         symptoms.append(symptom)
       }
@@ -209,6 +208,8 @@ extension RunResult {
 
   private func symptom(of violation: Violation) -> Symptom {
     var symptom = Symptom(violation.invariant.description, violation.clues)
+    let expectation = findings.first { $0.invariant == violation.invariant.description }
+    symptom.check = expectation?.name ?? (proof == nil ? nil : scenario.workload?.operations.base.name)
     // Which node reveals an anomaly of the history changes whenever an operation is removed.
     guard proof == nil, startedFiles == nil else { return symptom }
     symptom.variant = "\(violatorRole) \(violation.line)"
@@ -225,15 +226,24 @@ extension RunResult {
     return [symptom]
   }
 
+  /// The values of `Symptom.check` that this run could have shown.
+  package var completedChecks: [String] {
+    let defaults = DefaultCheck.allCases.filter { !scenario.settle.skipped.contains($0) }.map(\.rawValue)
+    let expectations = findings.filter { $0.outcome != .inconclusive }.map(\.name)
+    return defaults + expectations
+      + [scenario.workload?.operations.base.name, tests.isEmpty ? nil : Finding.test].compactMap(\.self)
+  }
+
   /// The symptom of each exit that did not end the run, because `Scenario.allowedExits` lists it.
   package var allowedExits: [Symptom] {
     (recovery?.exits ?? []).map { Symptom("process-runs", $0.clues) }
       .filter { scenario.allowedExits.contains(where: $0.matches) }
   }
 
+  /// An allowed exit that explains why the cluster did not recover.
   private var loopingExit: Symptom? {
-    let counts = Dictionary(grouping: recovery?.exits ?? [], by: \.process).values.map(\.count)
-    return counts.max() ?? 0 >= Self.minExitsOfCrashLoop ? allowedExits.last : nil
+    let exits = Dictionary(grouping: recovery?.exits ?? [], by: \.process).values
+    return exits.contains { !CrashLoop.all(in: $0.map(\.crash)).isEmpty } ? allowedExits.last : nil
   }
 
   /// The key by which campaigns group this run with similar ones; nil if the run passed.
@@ -308,9 +318,9 @@ extension RunResult {
     let failure = violations.first?.detail ?? findings.first { $0.outcome == .violated }?.detail ?? "the run failed"
     let detail = "the cause may be that Faultline does not support \(features.joined(separator: "; ")): \(failure)"
     let others = findings.filter { $0.outcome != .violated || $0.name == Finding.test }.map {
-      $0.outcome == .violated ? Finding(name: $0.name, outcome: .inconclusive, detail: $0.detail) : $0
+      $0.outcome == .violated ? Finding(inconclusive: $0.name, $0.detail) : $0
     }
-    findings = [Finding(name: Finding.limit, outcome: .inconclusive, detail: detail)] + others
+    findings = [Finding(inconclusive: Finding.limit, detail)] + others
     violations = []
   }
 }

@@ -1,6 +1,7 @@
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// How a run's faults affected the clients, the health checks and one dependency.
 package struct ServiceImpact {
@@ -10,7 +11,7 @@ package struct ServiceImpact {
   package let longestHang: Nanoseconds
   /// Whether that wait had not ended when the run did.
   package let isHangUnfinished: Bool
-  /// The time from the end of the last fault to the first success after the last error; nil if none followed.
+  /// See `Recovery.Time`. It is zero if nothing failed, and nil if the system did not recover.
   package let recoveryTime: Nanoseconds?
   /// The caller's rate of requests and connection attempts during the faults, as a multiple of the rate without
   /// faults; nil if the caller is idle without faults.
@@ -23,16 +24,14 @@ package struct ServiceImpact {
     let faults = result.recording.faults.flatMap(\.occurrences)
     let start = faults.map(\.from).min() ?? result.recording.readyAt
     let heal = faults.map { $0.until ?? result.end }.max() ?? start
-    let clients = ClientMeasures(scenario: result.scenario, recording: result.recording, end: result.end)
+    let clients = ClientMeasures(result)
     let operations = clients.operations.filter { $0.ended >= start && $0.outcome != nil }
-    let health = Dictionary(grouping: result.recovery?.healthChecks.filter { $0.at >= start } ?? [], by: \.process)
-    let series =
-      [operations.map { (at: $0.ended, isSuccess: $0.isServed) }]
-      + health.values.map { $0.map { (at: $0.at, isSuccess: $0.hasPassed) } }
     let exits = result.recovery?.exits.count { $0.at >= start && $0.reason != .workDone } ?? 0
-    errors = series.joined().count { !$0.isSuccess } + exits
-    let recoveries = series.map { Self.recovery(of: $0, after: heal) }
-    recoveryTime = result.stop != .reached || recoveries.contains(nil) ? nil : recoveries.compactMap(\.self).max()
+    let failures = clients.attempts().attempts.count { $0.ended >= start && $0.hasFailed }
+    errors = failures + exits
+    let times = clients.recoveryTime(of: .all)
+    let hasRecovered = result.stop == .reached && clients.hasSettled && times.unfinished.isEmpty
+    recoveryTime = hasRecovered ? Nanoseconds(failures == 0 ? 0 : Int64(times.values.first ?? 0)) : nil
 
     let calls = dependency.map { result.calls(on: $0) } ?? []
     let waits =
@@ -47,11 +46,6 @@ package struct ServiceImpact {
     let window = start..<max(start, end)
     let expected = (dependency?.attemptsPerSecond ?? 0) * Double(window.length.count) / 1e9
     amplification = expected > 0 ? Double(calls.count { window.contains($0.at) }) / expected : nil
-  }
-
-  private static func recovery(of events: [(at: Instant, isSuccess: Bool)], after heal: Instant) -> Nanoseconds? {
-    guard let lastError = events.lastIndex(where: { !$0.isSuccess }) else { return .zero }
-    return events.dropFirst(lastError + 1).first.map { max(.zero, $0.at - heal) }
   }
 }
 

@@ -103,8 +103,7 @@ struct StepObservations {
   var values: [ValueEvent] = []
   var scrapes: [Scrape] = []
   var spans: [Value] = []
-  /// The result of each completed health check: the failure reason, or nil if it passed.
-  var health: [FailureReason?] = []
+  var health: [RepeatingCommand.Result] = []
   /// The reason and description of the server's exit, if it exited and will be restarted.
   var exit: (reason: ProcessExit.Reason, detail: String, clues: [Clue])?
   /// A description of how the host's command exited, if it exited and will not be restarted.

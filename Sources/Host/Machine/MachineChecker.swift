@@ -113,7 +113,7 @@ package struct MachineChecker: ProgramChecker {
     if hasStarted {
       host.history.recordServerStart(at: now, clusterReadyAt: readyAt)
       host.ledger.witness?.observeServerStart(at: now)
-      report.lastServerStart = now
+      report.serverStarts[host.index] = now
     }
     let leads = host.role?.status.has(0) == true
     if host.configuration.recordsObservations, leads != leaders.contains(host.index) {
@@ -168,7 +168,7 @@ package struct MachineChecker: ProgramChecker {
     settingUp[process] = nil
     callLog?.observeCrash(of: process, at: now)
     groupRecorder?.observeCrash(of: NodeID(UInt32(process)), at: now)
-    host?.ledger.dropOperations(of: process)
+    host?.ledger.loseOperations(of: process, at: now)
     host?.ledger.witness?.observeCrash()
     maelstrom?.observeCrash(of: process)
   }
@@ -189,10 +189,13 @@ package struct MachineChecker: ProgramChecker {
         .dependencies
     }
     report.valueNames = host?.configuration.monitor.missing.reported ?? []
-    report.invariants = host?.configuration.monitor.findings ?? [:]
+    report.invariants = host?.configuration.monitor.results ?? [:]
     report.inconclusiveReasons += host?.configuration.monitor.missing.inconclusiveReasons ?? []
     report.usage = startedHosts.flatMap { $0.finishUsage() }
     report.tests = host?.lifecycle.suite?.results
+    if let host {
+      report.inconclusiveReasons += (host.lifecycle.suite?.inconclusiveReasons ?? []).map(host.secrets.sanitized)
+    }
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host {
       report.unreachedTriggers = host.configuration.triggers.inconclusiveReasons { host.cluster.names[$0.index] }

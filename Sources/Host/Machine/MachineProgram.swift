@@ -49,14 +49,12 @@ extension Scenario {
     if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true {
       hosts[0].ledger.witness = LossWitness()
     }
+    var requests = requests
+    if continuesWorkload { requests?.stop = Arrivals<Generator>.openEnd }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
-    let verifier = workload.flatMap { workload -> (any ServiceVerifier)? in
-      guard !workload.isSuite else { return nil }
-      guard let generator = requests?.source else { return ReportedVerifier(hosts) }
-      return WorkloadVerifier(self, workload, generator, seed: seed, hosts: hosts, routes: routes)
-    }
-    plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, verifier: verifier))
+    let reads = requests.map { FinalReader(self, $0.source, seed: seed, hosts: hosts, routes: routes) }
+    plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, reader: reads))
     if plan.clockStart == .zero {
       // Vary the start time, because programs seed their random generators from it. All clocks shift together to
       // avoid skew, and only by minutes, so that nothing in a cached setup expires.

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineSystem
+import FaultlineTimeline
 import Synchronization
 
 /// The behavior of a scenario's nodes in a fault-free baseline run.
@@ -23,11 +24,29 @@ package struct BaselineBehavior: Sendable {
   package let periodicJobs: Set<Int>
   /// The nodes that listen on a port at the end of the run.
   package let listeners: Set<Int>
+  /// Whether the run showed that everything works.
+  package let isComplete: Bool
+  package let tolerance: Tolerance
+  /// See `Timeline.unserved`.
+  package let unserved: [Subject]
 
-  /// Runs the scenario without faults and caches the result. Returns nil if the scenario has no faults to remove,
-  /// or if the baseline run does not complete, for example after Ctrl-C.
-  package static func of(_ scenario: Scenario) -> BaselineBehavior? {
-    guard let baseline = scenario.withoutFaults.map(normalized) else { return nil }
+  /// Returns how the nodes behave. It is nil if the scenario has no faults to remove, or if the baseline run does not
+  /// complete, for example after Ctrl-C.
+  package static func of(_ scenario: Scenario, lasting length: Nanoseconds = .zero) -> BaselineBehavior? {
+    scenario.withoutFaults.flatMap { cached(normalized($0, lasting: length)) }
+  }
+
+  /// Returns how at least `sampleSize` attempts fare. The network and the disks stay as they are, because they can
+  /// cause errors. No action stays, because a reload can break a system as well as a crash.
+  package static func of(_ scenario: Scenario, sampleSize: Int) -> BaselineBehavior? {
+    var baseline = unpaused(scenario, lasting: scenario.duration)
+    baseline.faults = []
+    baseline.choices = []
+    baseline.settle.sampleSize = sampleSize
+    return cached(baseline)
+  }
+
+  private static func cached(_ baseline: Scenario) -> BaselineBehavior? {
     if let behavior = cache.withLock({ $0[baseline] }) { return behavior }
     let behavior = BaselineBehavior(running: baseline.cluster.program.settings, in: baseline)
     cache.withLock { $0[baseline] = behavior }
@@ -36,17 +55,25 @@ package struct BaselineBehavior: Sendable {
 
   /// Returns a canonical form of the scenario, so that the runs of a hunt can share one baseline. Resets the
   /// settings that a hunt varies, and rounds the duration in seconds up to a power of two.
-  private static func normalized(_ scenario: Scenario) -> Scenario {
+  private static func normalized(_ scenario: Scenario, lasting length: Nanoseconds) -> Scenario {
+    var duration = Nanoseconds.seconds(1)
+    while duration < max(scenario.duration, length) { duration = duration * 2 }
+    var baseline = unpaused(scenario, lasting: duration)
+    baseline.network.base = .standard
+    baseline.disks.base = .standard
+    return baseline
+  }
+
+  /// Returns the scenario with a workload that runs for all of `duration`, and without checks.
+  private static func unpaused(_ scenario: Scenario, lasting duration: Nanoseconds) -> Scenario {
     var baseline = scenario
     baseline.seed = seed
     baseline.expectations = [.safety]
-    baseline.network.base = .standard
-    baseline.disks.base = .standard
-    baseline.duration = .seconds(1)
-    while baseline.duration < scenario.duration { baseline.duration = baseline.duration * 2 }
-    let end = Instant.zero + baseline.duration
-    baseline.healAt = end
-    baseline.workload?.stop = end
+    baseline.duration = duration
+    baseline.healAt = .zero + duration
+    baseline.heals = .all
+    baseline.workload?.stop = .zero + duration
+    baseline.workload?.only = nil
     baseline.workload?.finalReads = nil
     return baseline
   }
@@ -66,5 +93,11 @@ package struct BaselineBehavior: Sendable {
     restartedJobs = Set(completions.map(\.process))
     periodicJobs = baseline.workload == nil ? Set(repeating) : []
     listeners = Set(settling.listeningNodes)
+    isComplete = settling.failures.isEmpty
+    var log = baseline.attemptLog
+    for event in simulation.history() { log.add(event) }
+    let timeline = Timeline(log.completed + report.healthChecks, workload: .zero..<simulation.now)
+    tolerance = Tolerance(baseline: timeline)
+    unserved = timeline.unserved.map(\.subject)
   }
 }

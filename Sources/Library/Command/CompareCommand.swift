@@ -32,7 +32,7 @@ struct CompareCommand: ParsableCommand {
       With --baseline, the command first sweeps every scenario twice: as written into DIR/with, and with the \
       baseline setting into DIR/without. The same command resumes an interrupted sweep.
 
-      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 2 the later hunt lacks rows that a threshold needs · 65 there are no results, no \
+      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 2 the later results are incomplete or inconclusive · 65 there are no results, no \
       scenarios or no common seeds · 70 with --baseline, a seed crashed, hung or ran out of memory · 130 interrupted.
       """)
 
@@ -110,7 +110,7 @@ struct StoredComparison: ParsableArguments {
       return try compareHunts(earlier, later, report: report, isQuiet: isQuiet)
     }
     var comparison = try Comparison.of(earlier, later)
-    for threshold in try thresholds { comparison.gates += try threshold.gates(comparison, path: after) }
+    try comparison.apply(try thresholds, to: later.summary(), path: after)
     if let report { try OutputFile.write(ComparisonPage(comparison).bytes, to: report) }
     if format == .json {
       try Terminal.write(ComparisonJSON.line(comparison))
@@ -119,6 +119,7 @@ struct StoredComparison: ParsableArguments {
       try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
     }
     if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }
+    if !comparison.inconclusiveReasons.isEmpty { throw ExitCode(2) }
   }
 
   private func compareHunts(_ before: ResultSet, _ after: ResultSet, report: String?, isQuiet: Bool) throws {

@@ -139,7 +139,8 @@ struct InitCommand: ParsableCommand {
   private var expectations: String {
     switch workload {
     case "lin-kv", "register", "counter": "[safety, linearizable, recovers: {within: 5s}]"
-    case "broadcast", "g-set", "g-counter", "pn-counter", "kafka": "[safety, converges: {within: 5s}]"
+    case "broadcast", "g-set", "g-counter", "pn-counter", "kafka":
+      "[safety, eventually: {converges: state, within: 5s}]"
     case "list-append", "rw-register": "[safety, strict_serializable, recovers: {within: 5s}]"
     default: "[safety, recovers: {within: 5s}]"
     }

@@ -31,7 +31,7 @@ struct TableArguments: ParsableArguments {
 
 extension ReportArguments {
   /// Prints the stored results of any campaign, and returns its exit code.
-  fileprivate func show(_ results: ResultSet, _ tables: TableSelection) throws -> (code: Int32, isComplete: Bool) {
+  fileprivate func show(_ results: ResultSet, _ tables: TableSelection) throws -> Int32 {
     guard try results.kind() == .sweep else {
       guard tables.measures == nil, tables.csv == nil else {
         throw ValidationError(
@@ -39,11 +39,11 @@ extension ReportArguments {
       }
       let report = try HuntReport(results)
       try show(report, in: results.directory)
-      return (report.verdict.exitCode, true)
+      return report.verdict.exitCode
     }
     let summary = try results.summary()
     try show(results, summary, tables)
-    return (summary.exitCode, summary.isComplete)
+    return summary.exitCode
   }
 
   func show(_ results: ResultSet, _ summary: SweepSummary, _ tables: TableSelection) throws {
@@ -91,7 +91,7 @@ struct ResultsCommand: ParsableCommand {
   @OptionGroup var tables: TableArguments
 
   func run() throws {
-    let (code, _) = try output.show(ResultSet.open(directory), tables.selection)
+    let code = try output.show(ResultSet.open(directory), tables.selection)
     if code != 0 { throw ExitCode(code) }
   }
 }
@@ -130,9 +130,7 @@ struct MergeCommand: ParsableCommand {
       try ResultSet.open(out, readOnly: false).noteShards(of: directories.map { try ResultSet.open($0) })
       try HuntReport(whole).write(to: out)
     }
-    let (code, isComplete) = try output.show(whole, tables.selection)
+    let code = try output.show(whole, tables.selection)
     if code != 0 { throw ExitCode(code) }
-    // A missing shard may contain a failure.
-    if !isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
   }
 }

@@ -71,37 +71,37 @@ package nonisolated struct Spire_Status: Sendable {
   package init() {}
 }
 
-/// Identifies an entry or a trust domain.
-package nonisolated struct Spire_GetRequest: Sendable {
+/// The items of batches and pages are serialized messages. Those of a deletion are names in UTF-8.
+package nonisolated struct Spire_BatchRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var id: String = String()
+  package var items: [Data] = []
+
+  /// Used only in update requests.
+  package var inputMask: Data {
+    get { _inputMask ?? Data() }
+    set { _inputMask = newValue }
+  }
+  /// Returns true if `inputMask` has been explicitly set.
+  package var hasInputMask: Bool { self._inputMask != nil }
+  /// Clears the value of `inputMask`. Subsequent reads from it will return its default value.
+  package mutating func clearInputMask() { self._inputMask = nil }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _inputMask: Data? = nil
 }
 
-package nonisolated struct Spire_BatchDeleteRequest: Sendable {
+package nonisolated struct Spire_BatchResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var ids: [String] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-}
-
-package nonisolated struct Spire_BatchDeleteResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var results: [Spire_BatchDeleteResponse.Result] = []
+  package var results: [Spire_BatchResponse.Result] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -119,7 +119,7 @@ package nonisolated struct Spire_BatchDeleteResponse: Sendable {
     /// Clears the value of `status`. Subsequent reads from it will return its default value.
     package mutating func clearStatus() { self._status = nil }
 
-    package var id: String = String()
+    package var item: Data = Data()
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -127,6 +127,20 @@ package nonisolated struct Spire_BatchDeleteResponse: Sendable {
 
     fileprivate var _status: Spire_Status? = nil
   }
+
+  package init() {}
+}
+
+package nonisolated struct Spire_Page: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var items: [Data] = []
+
+  package var nextPageToken: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 }
@@ -276,87 +290,6 @@ package nonisolated struct Spire_EntryFilter: Sendable {
   fileprivate var _byParentID: Spire_SPIFFEID? = nil
 }
 
-package nonisolated struct Spire_ListEntriesResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var entries: [Spire_Entry] = []
-
-  package var nextPageToken: String = String()
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-}
-
-package nonisolated struct Spire_BatchEntryRequest: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var entries: [Spire_Entry] = []
-
-  /// Used only in update requests.
-  package var inputMask: Spire_EntryMask {
-    get { _inputMask ?? Spire_EntryMask() }
-    set { _inputMask = newValue }
-  }
-  /// Returns true if `inputMask` has been explicitly set.
-  package var hasInputMask: Bool { self._inputMask != nil }
-  /// Clears the value of `inputMask`. Subsequent reads from it will return its default value.
-  package mutating func clearInputMask() { self._inputMask = nil }
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _inputMask: Spire_EntryMask? = nil
-}
-
-package nonisolated struct Spire_BatchEntryResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var results: [Spire_BatchEntryResponse.Result] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package nonisolated struct Result: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var status: Spire_Status {
-      get { _status ?? Spire_Status() }
-      set { _status = newValue }
-    }
-    /// Returns true if `status` has been explicitly set.
-    package var hasStatus: Bool { self._status != nil }
-    /// Clears the value of `status`. Subsequent reads from it will return its default value.
-    package mutating func clearStatus() { self._status = nil }
-
-    package var entry: Spire_Entry {
-      get { _entry ?? Spire_Entry() }
-      set { _entry = newValue }
-    }
-    /// Returns true if `entry` has been explicitly set.
-    package var hasEntry: Bool { self._entry != nil }
-    /// Clears the value of `entry`. Subsequent reads from it will return its default value.
-    package mutating func clearEntry() { self._entry = nil }
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-
-    fileprivate var _status: Spire_Status? = nil
-    fileprivate var _entry: Spire_Entry? = nil
-  }
-
-  package init() {}
-}
-
 package nonisolated struct Spire_Agent: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -405,20 +338,6 @@ package nonisolated struct Spire_AgentRequest: Sendable {
   fileprivate var _id: Spire_SPIFFEID? = nil
 }
 
-package nonisolated struct Spire_ListAgentsResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var agents: [Spire_Agent] = []
-
-  package var nextPageToken: String = String()
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-}
-
 package nonisolated struct Spire_AttestAgentRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -451,18 +370,6 @@ package nonisolated struct Spire_AttestAgentRequest: Sendable {
     package init() {}
   }
 
-  package nonisolated struct SVIDParams: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var csr: Data = Data()
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-  }
-
   package nonisolated struct Params: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -477,8 +384,8 @@ package nonisolated struct Spire_AttestAgentRequest: Sendable {
     /// Clears the value of `data`. Subsequent reads from it will return its default value.
     package mutating func clearData() { self._data = nil }
 
-    package var params: Spire_AttestAgentRequest.SVIDParams {
-      get { _params ?? Spire_AttestAgentRequest.SVIDParams() }
+    package var params: Spire_X509SVIDRequest {
+      get { _params ?? Spire_X509SVIDRequest() }
       set { _params = newValue }
     }
     /// Returns true if `params` has been explicitly set.
@@ -491,7 +398,7 @@ package nonisolated struct Spire_AttestAgentRequest: Sendable {
     package init() {}
 
     fileprivate var _data: Spire_AttestAgentRequest.AttestationData? = nil
-    fileprivate var _params: Spire_AttestAgentRequest.SVIDParams? = nil
+    fileprivate var _params: Spire_X509SVIDRequest? = nil
   }
 
   package init() {}
@@ -504,8 +411,8 @@ package nonisolated struct Spire_AttestAgentResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var result: Spire_AttestAgentResponse.Result {
-    get { _result ?? Spire_AttestAgentResponse.Result() }
+  package var result: Spire_X509SVIDResponse {
+    get { _result ?? Spire_X509SVIDResponse() }
     set { _result = newValue }
   }
   /// Returns true if `result` has been explicitly set.
@@ -517,32 +424,9 @@ package nonisolated struct Spire_AttestAgentResponse: Sendable {
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated struct Result: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var svid: Spire_X509SVID {
-      get { _svid ?? Spire_X509SVID() }
-      set { _svid = newValue }
-    }
-    /// Returns true if `svid` has been explicitly set.
-    package var hasSvid: Bool { self._svid != nil }
-    /// Clears the value of `svid`. Subsequent reads from it will return its default value.
-    package mutating func clearSvid() { self._svid = nil }
-
-    package var reattestable: Bool = false
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-
-    fileprivate var _svid: Spire_X509SVID? = nil
-  }
-
   package init() {}
 
-  fileprivate var _result: Spire_AttestAgentResponse.Result? = nil
+  fileprivate var _result: Spire_X509SVIDResponse? = nil
 }
 
 package nonisolated struct Spire_CreateJoinTokenRequest: Sendable {
@@ -598,7 +482,8 @@ package nonisolated struct Spire_X509SVID: Sendable {
   fileprivate var _id: Spire_SPIFFEID? = nil
 }
 
-package nonisolated struct Spire_MintX509SVIDRequest: Sendable {
+/// Only minting has `ttl`, and only attestation has `reattestable`.
+package nonisolated struct Spire_X509SVIDRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -612,7 +497,7 @@ package nonisolated struct Spire_MintX509SVIDRequest: Sendable {
   package init() {}
 }
 
-package nonisolated struct Spire_MintX509SVIDResponse: Sendable {
+package nonisolated struct Spire_X509SVIDResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -625,6 +510,8 @@ package nonisolated struct Spire_MintX509SVIDResponse: Sendable {
   package var hasSvid: Bool { self._svid != nil }
   /// Clears the value of `svid`. Subsequent reads from it will return its default value.
   package mutating func clearSvid() { self._svid = nil }
+
+  package var reattestable: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -713,9 +600,9 @@ package nonisolated struct Spire_Bundle: Sendable {
 
   package var trustDomain: String = String()
 
-  package var x509Authorities: [Spire_Bundle.X509Certificate] = []
+  package var x509Authorities: [Spire_Bundle.Authority] = []
 
-  package var jwtAuthorities: [Spire_Bundle.JWTKey] = []
+  package var jwtAuthorities: [Spire_Bundle.Authority] = []
 
   package var refreshHint: Int64 = 0
 
@@ -723,99 +610,19 @@ package nonisolated struct Spire_Bundle: Sendable {
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated struct X509Certificate: Sendable {
+  /// A certificate, or a public key with its ID.
+  package nonisolated struct Authority: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    package var asn1: Data = Data()
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-  }
-
-  package nonisolated struct JWTKey: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var publicKey: Data = Data()
+    package var der: Data = Data()
 
     package var keyID: String = String()
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
-  }
-
-  package init() {}
-}
-
-package nonisolated struct Spire_ListFederatedBundlesResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var bundles: [Spire_Bundle] = []
-
-  package var nextPageToken: String = String()
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-}
-
-package nonisolated struct Spire_BatchBundleRequest: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var bundle: [Spire_Bundle] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-}
-
-package nonisolated struct Spire_BatchBundleResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var results: [Spire_BatchBundleResponse.Result] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package nonisolated struct Result: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var status: Spire_Status {
-      get { _status ?? Spire_Status() }
-      set { _status = newValue }
-    }
-    /// Returns true if `status` has been explicitly set.
-    package var hasStatus: Bool { self._status != nil }
-    /// Clears the value of `status`. Subsequent reads from it will return its default value.
-    package mutating func clearStatus() { self._status = nil }
-
-    package var bundle: Spire_Bundle {
-      get { _bundle ?? Spire_Bundle() }
-      set { _bundle = newValue }
-    }
-    /// Returns true if `bundle` has been explicitly set.
-    package var hasBundle: Bool { self._bundle != nil }
-    /// Clears the value of `bundle`. Subsequent reads from it will return its default value.
-    package mutating func clearBundle() { self._bundle = nil }
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-
-    fileprivate var _status: Spire_Status? = nil
-    fileprivate var _bundle: Spire_Bundle? = nil
   }
 
   package init() {}
@@ -830,8 +637,8 @@ package nonisolated struct Spire_FederationRelationship: Sendable {
 
   package var bundleEndpointURL: String = String()
 
-  package var httpsWeb: Spire_FederationRelationship.HTTPSWebProfile {
-    get { _httpsWeb ?? Spire_FederationRelationship.HTTPSWebProfile() }
+  package var httpsWeb: SwiftProtobuf.Google_Protobuf_Empty {
+    get { _httpsWeb ?? SwiftProtobuf.Google_Protobuf_Empty() }
     set { _httpsWeb = newValue }
   }
   /// Returns true if `httpsWeb` has been explicitly set.
@@ -859,16 +666,6 @@ package nonisolated struct Spire_FederationRelationship: Sendable {
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated struct HTTPSWebProfile: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-  }
-
   package nonisolated struct HTTPSSPIFFEProfile: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -883,115 +680,21 @@ package nonisolated struct Spire_FederationRelationship: Sendable {
 
   package init() {}
 
-  fileprivate var _httpsWeb: Spire_FederationRelationship.HTTPSWebProfile? = nil
+  fileprivate var _httpsWeb: SwiftProtobuf.Google_Protobuf_Empty? = nil
   fileprivate var _httpsSpiffe: Spire_FederationRelationship.HTTPSSPIFFEProfile? = nil
   fileprivate var _trustDomainBundle: Spire_Bundle? = nil
 }
 
-package nonisolated struct Spire_ListRelationshipsResponse: Sendable {
+package nonisolated struct Spire_RelationshipMask: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var federationRelationships: [Spire_FederationRelationship] = []
+  package var bundleEndpointURL: Bool = false
 
-  package var nextPageToken: String = String()
+  package var bundleEndpointProfile: Bool = false
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-}
-
-package nonisolated struct Spire_BatchRelationshipRequest: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var federationRelationships: [Spire_FederationRelationship] = []
-
-  /// Used only in update requests.
-  package var inputMask: Spire_BatchRelationshipRequest.Mask {
-    get { _inputMask ?? Spire_BatchRelationshipRequest.Mask() }
-    set { _inputMask = newValue }
-  }
-  /// Returns true if `inputMask` has been explicitly set.
-  package var hasInputMask: Bool { self._inputMask != nil }
-  /// Clears the value of `inputMask`. Subsequent reads from it will return its default value.
-  package mutating func clearInputMask() { self._inputMask = nil }
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package nonisolated struct Mask: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var bundleEndpointURL: Bool = false
-
-    package var bundleEndpointProfile: Bool = false
-
-    package var trustDomainBundle: Bool = false
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-  }
-
-  package init() {}
-
-  fileprivate var _inputMask: Spire_BatchRelationshipRequest.Mask? = nil
-}
-
-package nonisolated struct Spire_BatchRelationshipResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var results: [Spire_BatchRelationshipResponse.Result] = []
-
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package nonisolated struct Result: Sendable {
-    // SwiftProtobuf.Message conformance is added in an extension below. See the
-    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-    // methods supported on all messages.
-
-    package var status: Spire_Status {
-      get { _status ?? Spire_Status() }
-      set { _status = newValue }
-    }
-    /// Returns true if `status` has been explicitly set.
-    package var hasStatus: Bool { self._status != nil }
-    /// Clears the value of `status`. Subsequent reads from it will return its default value.
-    package mutating func clearStatus() { self._status = nil }
-
-    package var federationRelationship: Spire_FederationRelationship {
-      get { _federationRelationship ?? Spire_FederationRelationship() }
-      set { _federationRelationship = newValue }
-    }
-    /// Returns true if `federationRelationship` has been explicitly set.
-    package var hasFederationRelationship: Bool { self._federationRelationship != nil }
-    /// Clears the value of `federationRelationship`. Subsequent reads from it will return its default value.
-    package mutating func clearFederationRelationship() { self._federationRelationship = nil }
-
-    package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-    package init() {}
-
-    fileprivate var _status: Spire_Status? = nil
-    fileprivate var _federationRelationship: Spire_FederationRelationship? = nil
-  }
-
-  package init() {}
-}
-
-/// The health check response from grpc.health.v1. Status 1 is SERVING.
-package nonisolated struct Spire_HealthCheckResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  package var status: Int32 = 0
+  package var trustDomainBundle: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1113,11 +816,11 @@ nonisolated extension Spire_Status: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension Spire_GetRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+nonisolated extension Spire_BatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
   SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = _protobuf_package + ".GetRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0")
+  package static let protoMessageName: String = _protobuf_package + ".BatchRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}items\0\u{3}input_mask\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1125,62 +828,41 @@ nonisolated extension Spire_GetRequest: SwiftProtobuf.Message, SwiftProtobuf._Me
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.id) }()
+      case 1: try { try decoder.decodeRepeatedBytesField(value: &self.items) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self._inputMask) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.id.isEmpty {
-      try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.items.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.items, fieldNumber: 1)
     }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_GetRequest, rhs: Spire_GetRequest) -> Bool {
-    if lhs.id != rhs.id { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchDeleteRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchDeleteRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}ids\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedStringField(value: &self.ids) }()
-      default: break
+    try {
+      if let v = self._inputMask {
+        try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
       }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.ids.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.ids, fieldNumber: 1)
-    }
+    }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_BatchDeleteRequest, rhs: Spire_BatchDeleteRequest) -> Bool {
-    if lhs.ids != rhs.ids { return false }
+  package static func == (lhs: Spire_BatchRequest, rhs: Spire_BatchRequest) -> Bool {
+    if lhs.items != rhs.items { return false }
+    if lhs._inputMask != rhs._inputMask { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
 }
 
-nonisolated extension Spire_BatchDeleteResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+nonisolated extension Spire_BatchResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
   SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = _protobuf_package + ".BatchDeleteResponse"
+  package static let protoMessageName: String = _protobuf_package + ".BatchResponse"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}results\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -1202,18 +884,18 @@ nonisolated extension Spire_BatchDeleteResponse: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_BatchDeleteResponse, rhs: Spire_BatchDeleteResponse) -> Bool {
+  package static func == (lhs: Spire_BatchResponse, rhs: Spire_BatchResponse) -> Bool {
     if lhs.results != rhs.results { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
 }
 
-nonisolated extension Spire_BatchDeleteResponse.Result: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
+nonisolated extension Spire_BatchResponse.Result: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+  SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = Spire_BatchDeleteResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}id\0")
+  package static let protoMessageName: String = Spire_BatchResponse.protoMessageName + ".Result"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}item\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1222,7 +904,7 @@ nonisolated extension Spire_BatchDeleteResponse.Result: SwiftProtobuf.Message, S
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._status) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.item) }()
       default: break
       }
     }
@@ -1238,15 +920,52 @@ nonisolated extension Spire_BatchDeleteResponse.Result: SwiftProtobuf.Message, S
         try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
       }
     }()
-    if !self.id.isEmpty {
-      try visitor.visitSingularStringField(value: self.id, fieldNumber: 2)
+    if !self.item.isEmpty {
+      try visitor.visitSingularBytesField(value: self.item, fieldNumber: 2)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_BatchDeleteResponse.Result, rhs: Spire_BatchDeleteResponse.Result) -> Bool {
+  package static func == (lhs: Spire_BatchResponse.Result, rhs: Spire_BatchResponse.Result) -> Bool {
     if lhs._status != rhs._status { return false }
-    if lhs.id != rhs.id { return false }
+    if lhs.item != rhs.item { return false }
+    if lhs.unknownFields != rhs.unknownFields { return false }
+    return true
+  }
+}
+
+nonisolated extension Spire_Page: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf
+    ._ProtoNameProviding
+{
+  package static let protoMessageName: String = _protobuf_package + ".Page"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}items\0\u{3}next_page_token\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedBytesField(value: &self.items) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.nextPageToken) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.items.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.items, fieldNumber: 1)
+    }
+    if !self.nextPageToken.isEmpty {
+      try visitor.visitSingularStringField(value: self.nextPageToken, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func == (lhs: Spire_Page, rhs: Spire_Page) -> Bool {
+    if lhs.items != rhs.items { return false }
+    if lhs.nextPageToken != rhs.nextPageToken { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
@@ -1557,163 +1276,6 @@ nonisolated extension Spire_EntryFilter: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension Spire_ListEntriesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".ListEntriesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entries\0\u{3}next_page_token\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.entries) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.nextPageToken) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.entries.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.entries, fieldNumber: 1)
-    }
-    if !self.nextPageToken.isEmpty {
-      try visitor.visitSingularStringField(value: self.nextPageToken, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_ListEntriesResponse, rhs: Spire_ListEntriesResponse) -> Bool {
-    if lhs.entries != rhs.entries { return false }
-    if lhs.nextPageToken != rhs.nextPageToken { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchEntryRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchEntryRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entries\0\u{3}input_mask\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.entries) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._inputMask) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.entries.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.entries, fieldNumber: 1)
-    }
-    try {
-      if let v = self._inputMask {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      }
-    }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchEntryRequest, rhs: Spire_BatchEntryRequest) -> Bool {
-    if lhs.entries != rhs.entries { return false }
-    if lhs._inputMask != rhs._inputMask { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchEntryResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchEntryResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}results\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.results) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.results.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.results, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchEntryResponse, rhs: Spire_BatchEntryResponse) -> Bool {
-    if lhs.results != rhs.results { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchEntryResponse.Result: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_BatchEntryResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}entry\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._status) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._entry) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try {
-      if let v = self._status {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      }
-    }()
-    try {
-      if let v = self._entry {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      }
-    }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchEntryResponse.Result, rhs: Spire_BatchEntryResponse.Result) -> Bool {
-    if lhs._status != rhs._status { return false }
-    if lhs._entry != rhs._entry { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
 nonisolated extension Spire_Agent: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf
     ._ProtoNameProviding
 {
@@ -1806,43 +1368,6 @@ nonisolated extension Spire_AgentRequest: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension Spire_ListAgentsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".ListAgentsResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}agents\0\u{3}next_page_token\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.agents) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.nextPageToken) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.agents.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.agents, fieldNumber: 1)
-    }
-    if !self.nextPageToken.isEmpty {
-      try visitor.visitSingularStringField(value: self.nextPageToken, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_ListAgentsResponse, rhs: Spire_ListAgentsResponse) -> Bool {
-    if lhs.agents != rhs.agents { return false }
-    if lhs.nextPageToken != rhs.nextPageToken { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
 nonisolated extension Spire_AttestAgentRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
   SwiftProtobuf._ProtoNameProviding
 {
@@ -1921,40 +1446,6 @@ nonisolated extension Spire_AttestAgentRequest.AttestationData: SwiftProtobuf.Me
   ) -> Bool {
     if lhs.type != rhs.type { return false }
     if lhs.payload != rhs.payload { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_AttestAgentRequest.SVIDParams: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_AttestAgentRequest.protoMessageName + ".SVIDParams"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}csr\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.csr) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.csr.isEmpty {
-      try visitor.visitSingularBytesField(value: self.csr, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_AttestAgentRequest.SVIDParams, rhs: Spire_AttestAgentRequest.SVIDParams)
-    -> Bool
-  {
-    if lhs.csr != rhs.csr { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
@@ -2043,49 +1534,6 @@ nonisolated extension Spire_AttestAgentResponse: SwiftProtobuf.Message, SwiftPro
   package static func == (lhs: Spire_AttestAgentResponse, rhs: Spire_AttestAgentResponse) -> Bool {
     if lhs._result != rhs._result { return false }
     if lhs.challenge != rhs.challenge { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_AttestAgentResponse.Result: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_AttestAgentResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}svid\0\u{1}reattestable\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._svid) }()
-      case 2: try { try decoder.decodeSingularBoolField(value: &self.reattestable) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try {
-      if let v = self._svid {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      }
-    }()
-    if self.reattestable != false {
-      try visitor.visitSingularBoolField(value: self.reattestable, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_AttestAgentResponse.Result, rhs: Spire_AttestAgentResponse.Result) -> Bool {
-    if lhs._svid != rhs._svid { return false }
-    if lhs.reattestable != rhs.reattestable { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
@@ -2214,10 +1662,10 @@ nonisolated extension Spire_X509SVID: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension Spire_MintX509SVIDRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+nonisolated extension Spire_X509SVIDRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
   SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = _protobuf_package + ".MintX509SVIDRequest"
+  package static let protoMessageName: String = _protobuf_package + ".X509SVIDRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}csr\0\u{1}ttl\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -2243,7 +1691,7 @@ nonisolated extension Spire_MintX509SVIDRequest: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_MintX509SVIDRequest, rhs: Spire_MintX509SVIDRequest) -> Bool {
+  package static func == (lhs: Spire_X509SVIDRequest, rhs: Spire_X509SVIDRequest) -> Bool {
     if lhs.csr != rhs.csr { return false }
     if lhs.ttl != rhs.ttl { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
@@ -2251,11 +1699,11 @@ nonisolated extension Spire_MintX509SVIDRequest: SwiftProtobuf.Message, SwiftPro
   }
 }
 
-nonisolated extension Spire_MintX509SVIDResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+nonisolated extension Spire_X509SVIDResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
   SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = _protobuf_package + ".MintX509SVIDResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}svid\0")
+  package static let protoMessageName: String = _protobuf_package + ".X509SVIDResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}svid\0\u{1}reattestable\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2264,6 +1712,7 @@ nonisolated extension Spire_MintX509SVIDResponse: SwiftProtobuf.Message, SwiftPr
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._svid) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.reattestable) }()
       default: break
       }
     }
@@ -2279,11 +1728,15 @@ nonisolated extension Spire_MintX509SVIDResponse: SwiftProtobuf.Message, SwiftPr
         try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
       }
     }()
+    if self.reattestable != false {
+      try visitor.visitSingularBoolField(value: self.reattestable, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_MintX509SVIDResponse, rhs: Spire_MintX509SVIDResponse) -> Bool {
+  package static func == (lhs: Spire_X509SVIDResponse, rhs: Spire_X509SVIDResponse) -> Bool {
     if lhs._svid != rhs._svid { return false }
+    if lhs.reattestable != rhs.reattestable { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
@@ -2483,11 +1936,11 @@ nonisolated extension Spire_Bundle: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension Spire_Bundle.X509Certificate: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+nonisolated extension Spire_Bundle.Authority: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
   SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = Spire_Bundle.protoMessageName + ".X509Certificate"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}asn1\0")
+  package static let protoMessageName: String = Spire_Bundle.protoMessageName + ".Authority"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}der\0\u{3}key_id\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2495,39 +1948,7 @@ nonisolated extension Spire_Bundle.X509Certificate: SwiftProtobuf.Message, Swift
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.asn1) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.asn1.isEmpty {
-      try visitor.visitSingularBytesField(value: self.asn1, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_Bundle.X509Certificate, rhs: Spire_Bundle.X509Certificate) -> Bool {
-    if lhs.asn1 != rhs.asn1 { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_Bundle.JWTKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_Bundle.protoMessageName + ".JWTKey"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}public_key\0\u{3}key_id\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.publicKey) }()
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.der) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.keyID) }()
       default: break
       }
@@ -2535,8 +1956,8 @@ nonisolated extension Spire_Bundle.JWTKey: SwiftProtobuf.Message, SwiftProtobuf.
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.publicKey.isEmpty {
-      try visitor.visitSingularBytesField(value: self.publicKey, fieldNumber: 1)
+    if !self.der.isEmpty {
+      try visitor.visitSingularBytesField(value: self.der, fieldNumber: 1)
     }
     if !self.keyID.isEmpty {
       try visitor.visitSingularStringField(value: self.keyID, fieldNumber: 2)
@@ -2544,156 +1965,9 @@ nonisolated extension Spire_Bundle.JWTKey: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_Bundle.JWTKey, rhs: Spire_Bundle.JWTKey) -> Bool {
-    if lhs.publicKey != rhs.publicKey { return false }
+  package static func == (lhs: Spire_Bundle.Authority, rhs: Spire_Bundle.Authority) -> Bool {
+    if lhs.der != rhs.der { return false }
     if lhs.keyID != rhs.keyID { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_ListFederatedBundlesResponse: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".ListFederatedBundlesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bundles\0\u{3}next_page_token\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.bundles) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.nextPageToken) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.bundles.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.bundles, fieldNumber: 1)
-    }
-    if !self.nextPageToken.isEmpty {
-      try visitor.visitSingularStringField(value: self.nextPageToken, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_ListFederatedBundlesResponse, rhs: Spire_ListFederatedBundlesResponse) -> Bool
-  {
-    if lhs.bundles != rhs.bundles { return false }
-    if lhs.nextPageToken != rhs.nextPageToken { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchBundleRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchBundleRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bundle\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.bundle) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.bundle.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.bundle, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchBundleRequest, rhs: Spire_BatchBundleRequest) -> Bool {
-    if lhs.bundle != rhs.bundle { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchBundleResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchBundleResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}results\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.results) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.results.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.results, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchBundleResponse, rhs: Spire_BatchBundleResponse) -> Bool {
-    if lhs.results != rhs.results { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchBundleResponse.Result: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_BatchBundleResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}bundle\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._status) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._bundle) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try {
-      if let v = self._status {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      }
-    }()
-    try {
-      if let v = self._bundle {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      }
-    }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchBundleResponse.Result, rhs: Spire_BatchBundleResponse.Result) -> Bool {
-    if lhs._status != rhs._status { return false }
-    if lhs._bundle != rhs._bundle { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }
@@ -2764,29 +2038,6 @@ nonisolated extension Spire_FederationRelationship: SwiftProtobuf.Message, Swift
   }
 }
 
-nonisolated extension Spire_FederationRelationship.HTTPSWebProfile: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_FederationRelationship.protoMessageName + ".HTTPSWebProfile"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (
-    lhs: Spire_FederationRelationship.HTTPSWebProfile, rhs: Spire_FederationRelationship.HTTPSWebProfile
-  ) -> Bool {
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
 nonisolated extension Spire_FederationRelationship.HTTPSSPIFFEProfile: SwiftProtobuf.Message, SwiftProtobuf
     ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
 {
@@ -2822,92 +2073,10 @@ nonisolated extension Spire_FederationRelationship.HTTPSSPIFFEProfile: SwiftProt
   }
 }
 
-nonisolated extension Spire_ListRelationshipsResponse: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
+nonisolated extension Spire_RelationshipMask: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
+  SwiftProtobuf._ProtoNameProviding
 {
-  package static let protoMessageName: String = _protobuf_package + ".ListRelationshipsResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(
-    bytecode: "\0\u{3}federation_relationships\0\u{3}next_page_token\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.federationRelationships) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.nextPageToken) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.federationRelationships.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.federationRelationships, fieldNumber: 1)
-    }
-    if !self.nextPageToken.isEmpty {
-      try visitor.visitSingularStringField(value: self.nextPageToken, fieldNumber: 2)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_ListRelationshipsResponse, rhs: Spire_ListRelationshipsResponse) -> Bool {
-    if lhs.federationRelationships != rhs.federationRelationships { return false }
-    if lhs.nextPageToken != rhs.nextPageToken { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchRelationshipRequest: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchRelationshipRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(
-    bytecode: "\0\u{3}federation_relationships\0\u{3}input_mask\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.federationRelationships) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._inputMask) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.federationRelationships.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.federationRelationships, fieldNumber: 1)
-    }
-    try {
-      if let v = self._inputMask {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      }
-    }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchRelationshipRequest, rhs: Spire_BatchRelationshipRequest) -> Bool {
-    if lhs.federationRelationships != rhs.federationRelationships { return false }
-    if lhs._inputMask != rhs._inputMask { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchRelationshipRequest.Mask: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_BatchRelationshipRequest.protoMessageName + ".Mask"
+  package static let protoMessageName: String = _protobuf_package + ".RelationshipMask"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(
     bytecode: "\0\u{3}bundle_endpoint_url\0\u{3}bundle_endpoint_profile\0\u{3}trust_domain_bundle\0")
 
@@ -2938,124 +2107,10 @@ nonisolated extension Spire_BatchRelationshipRequest.Mask: SwiftProtobuf.Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func == (lhs: Spire_BatchRelationshipRequest.Mask, rhs: Spire_BatchRelationshipRequest.Mask)
-    -> Bool
-  {
+  package static func == (lhs: Spire_RelationshipMask, rhs: Spire_RelationshipMask) -> Bool {
     if lhs.bundleEndpointURL != rhs.bundleEndpointURL { return false }
     if lhs.bundleEndpointProfile != rhs.bundleEndpointProfile { return false }
     if lhs.trustDomainBundle != rhs.trustDomainBundle { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchRelationshipResponse: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".BatchRelationshipResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}results\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.results) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.results.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.results, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchRelationshipResponse, rhs: Spire_BatchRelationshipResponse) -> Bool {
-    if lhs.results != rhs.results { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_BatchRelationshipResponse.Result: SwiftProtobuf.Message, SwiftProtobuf
-    ._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = Spire_BatchRelationshipResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(
-    bytecode: "\0\u{1}status\0\u{3}federation_relationship\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._status) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._federationRelationship) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try {
-      if let v = self._status {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      }
-    }()
-    try {
-      if let v = self._federationRelationship {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      }
-    }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_BatchRelationshipResponse.Result, rhs: Spire_BatchRelationshipResponse.Result)
-    -> Bool
-  {
-    if lhs._status != rhs._status { return false }
-    if lhs._federationRelationship != rhs._federationRelationship { return false }
-    if lhs.unknownFields != rhs.unknownFields { return false }
-    return true
-  }
-}
-
-nonisolated extension Spire_HealthCheckResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase,
-  SwiftProtobuf._ProtoNameProviding
-{
-  package static let protoMessageName: String = _protobuf_package + ".HealthCheckResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularInt32Field(value: &self.status) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.status != 0 {
-      try visitor.visitSingularInt32Field(value: self.status, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func == (lhs: Spire_HealthCheckResponse, rhs: Spire_HealthCheckResponse) -> Bool {
-    if lhs.status != rhs.status { return false }
     if lhs.unknownFields != rhs.unknownFields { return false }
     return true
   }

@@ -122,13 +122,13 @@ package struct RecordedNodes {
         if case .started(let disk) = recording.steps[0].input {
           " after \(HumanFormat.count(disk.restarts, "restart"))"
         } else { "" }
-      return Finding(
-        name: Finding.replay, outcome: .passed,
-        detail: "\(steps) of \(nodes[recording.header.process])\(start) reproduced the recorded effects, "
-          + "ending with digest \(Digest.hexadecimal(digest))"
-          + (recording.unreadBytes == 0
-            ? ""
-            : "; the file ends with an incomplete block, whose \(recording.unreadBytes) bytes were not replayed"))
+      let unread =
+        "; the file ends with an incomplete block, whose \(recording.unreadBytes) bytes were not replayed"
+      let detail =
+        "\(steps) of \(nodes[recording.header.process])\(start) reproduced the recorded effects, "
+        + "ending with digest \(Digest.hexadecimal(digest))" + (recording.unreadBytes == 0 ? "" : unread)
+      let observation = Evidence.Observation(of: recording.header.process, at: cluster.simulation.now)
+      return Finding(Finding.replay, .held(detail, Evidence(.nodes, [observation])))
     }
     guard let result = run.evaluate(cluster, adding: findings) else { throw Run.Interrupted() }
     return (result, cluster.simulation.eventTrace())

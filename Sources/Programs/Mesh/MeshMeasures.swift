@@ -12,7 +12,8 @@ extension Scenario.Measure {
   )
   package static let healRate = Scenario.Measure(
     "heal_rate", .share, needsOperations: true,
-    "The percentage of faults during which service was restored, among the fault kinds listed in `heals`.")
+    "The percentage of faults during which service was restored, among the fault kinds listed in `recovers.during`."
+  )
   package static let wrongActions = Scenario.Measure(
     "wrong_actions", .count, "The number of remediation actions triggered by false alarms.")
   package static let thrash = Scenario.Measure(
@@ -39,7 +40,7 @@ extension Scenario.Measure {
   package static let degradedAnswers = Scenario.Measure(
     "degraded_answers", .count,
     "The number of responses sent without upstream data or a durable log record. They count as successes for "
-      + "`availability`, but as failures for `heals`."
+      + "`availability`, but as failures for `recovers.during`."
   )
   package static let responseTime = Scenario.Measure(
     "response_time", .duration, needsOperations: true,

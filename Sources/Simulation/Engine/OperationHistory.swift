@@ -24,6 +24,9 @@ import FaultlineTelemetry
   /// The number of iterations of the closed-loop workload for each client. Index 0 is the first process that the
   /// workload targets.
   @usableFromInline var turns: [UInt64] = []
+  /// The clients of the turns that were not taken, because the workload had stopped.
+  @usableFromInline var stoppedTurns: [Int] = []
+  @usableFromInline var isArrivalScheduled = false
   /// The client-generated operations, keyed by number.
   var chosen: [UInt64: Operation] = [:]
 

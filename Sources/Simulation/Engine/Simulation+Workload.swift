@@ -33,7 +33,9 @@ extension Simulation {
     let interval = choices.choose(
       .arrivalInterval, Entities(number), 0, from: .exponential(minimum: .zero, mean: mean))
     let at = workload.value.curve?.arrival(after: time, interval) ?? time + interval
-    if at < workload.value.stop { queue.push(.arrival(number), at: at) }
+    guard at < workload.value.stop else { return }
+    operations.isArrivalScheduled = true
+    queue.push(.arrival(number), at: at)
   }
 
   @usableFromInline mutating func scheduleRecordedArrival(_ number: UInt64, _ workload: Boxed<Arrivals<P.Requests>>)
@@ -47,6 +49,8 @@ extension Simulation {
   mutating func arrive(_ number: UInt64) {
     guard let workload = plan.workload else { return }
     if number < RequestID.firstFinal {
+      operations.isArrivalScheduled = false
+      guard now < workload.value.stop else { return }
       operations.arrivals = number &+ 1
       if workload.value.shouldContinue(from: number + 1) { scheduleArrival(number + 1, after: now, workload) }
     }
@@ -87,7 +91,8 @@ extension Simulation {
   /// client.
   @inlinable
   mutating func takeTurn(_ index: Int) {
-    guard let workload = plan.workload, now < workload.value.stop, processes[index].state != .down else { return }
+    guard let workload = plan.workload, processes[index].state != .down else { return }
+    guard now < workload.value.stop else { return operations.stoppedTurns.append(index) }
     let client = index - workload.value.targets.lowerBound
     if faults.burstThink != nil { skipToOperationOfBurst(client, workload.value) }
     let number = operations.turns[client] * UInt64(workload.value.targets.count) + UInt64(client)
@@ -95,6 +100,8 @@ extension Simulation {
     guard workload.value.makes(number) else {
       if case .think(let pause, _) = workload.value.pacing, workload.value.shouldContinue(from: number) {
         scheduleTurn(of: index, after: pause)
+      } else {
+        operations.stoppedTurns.append(index)
       }
       return
     }
@@ -146,7 +153,9 @@ extension Simulation {
       response.fold(into: &digest)
       processes[index].digest.fold(digest)
     }
-    guard case .think(let pause, _)? = plan.workload?.value.pacing else { return }
+    guard case .think(let pause, _)? = plan.workload?.value.pacing, request.rawValue < RequestID.firstProbe else {
+      return
+    }
     scheduleTurn(of: index, after: min(pause, faults.burstThink ?? pause))
   }
 
@@ -154,8 +163,53 @@ extension Simulation {
   mutating func scheduleTurn(of index: Int, after pause: Nanoseconds) {
     guard let workload = plan.workload, workload.value.targets.contains(index) else { return }
     let at = max(now + pause, workload.value.start)
-    if at < workload.value.stop {
-      queue.push(.turn(Int32(index), incarnation: processes[index].incarnation), at: at)
+    guard at < workload.value.stop else { return operations.stoppedTurns.append(index) }
+    queue.push(.turn(Int32(index), incarnation: processes[index].incarnation), at: at)
+  }
+}
+
+/// Lets a run of real programs continue its workload until the system has recovered.
+extension Simulation {
+  /// Invokes no more operations. Those in flight complete.
+  package mutating func stopWorkload() { changeWorkload { [now] in $0.stop = min($0.stop, now) } }
+
+  /// Invokes all operations that follow the last one, without an end. Does nothing if the workload has not stopped.
+  package mutating func resumeWorkload() {
+    guard let old = plan.workload?.value, old.stop < Arrivals<P.Requests>.openEnd else { return }
+    changeWorkload {
+      $0.stop = Arrivals<P.Requests>.openEnd
+      $0.only = nil
     }
+    guard let workload = plan.workload else { return }
+    guard case .think(_, let inFlight) = workload.value.pacing else {
+      if !operations.isArrivalScheduled { scheduleArrival(operations.arrivals, after: now, workload) }
+      return
+    }
+    let stopped = exchange(&operations.stoppedTurns, with: [])
+    for client in workload.value.targets {
+      // A client that restarts after the stop adds turns of its own.
+      for _ in 0..<min(inFlight, stopped.count { $0 == client }) { scheduleTurn(of: client, after: .zero) }
+    }
+  }
+
+  /// Makes each client wait for at least `pause` between its operations, on average. Nil restores the planned pacing.
+  package mutating func throttleWorkload(pause: Nanoseconds?) {
+    changeWorkload { workload in
+      workload.pacing = workload.plannedPacing ?? workload.pacing
+      workload.plannedPacing = workload.pacing
+      guard let pause else { return }
+      let limit = UInt64(1_000_000_000_000 / pause.count) * UInt64(workload.targets.count)
+      switch workload.pacing {
+      case .think(let time, let inFlight): workload.pacing = .think(max(time, pause), inFlight: inFlight)
+      case .rate(let rate): workload.pacing = .rate(milliPerSecond: min(rate, limit))
+      case .scattered: break
+      }
+    }
+  }
+
+  private mutating func changeWorkload(_ change: (inout Arrivals<P.Requests>) -> Void) {
+    guard var workload = plan.workload?.value else { return }
+    change(&workload)
+    plan.workload = Boxed(workload)
   }
 }

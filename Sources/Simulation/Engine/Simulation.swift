@@ -348,6 +348,9 @@ extension Simulation {
   /// The number of faults that have begun so far.
   package var faultCount: Int { faults.records.reduce(0) { $0 + $1.occurrences.count } }
 
+  /// The time at which the first fault began; nil if none has.
+  package var firstFaultAt: Instant? { faults.records.compactMap(\.occurrences.first?.from).min() }
+
   package mutating func setRestartDelay(_ delay: Nanoseconds) { plan.restartAfter = delay }
 }
 

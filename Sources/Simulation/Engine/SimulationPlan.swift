@@ -163,9 +163,13 @@ package struct ProgramInterface: Sendable {
 
   @usableFromInline package var source: Source
   @usableFromInline package var pacing: Pacing
+  /// The pacing of the scenario, once `pacing` has been throttled.
+  var plannedPacing: Pacing?
   /// The time at which client requests begin to arrive. They arrive during `start..<stop`.
   @usableFromInline package var start: Instant
   @usableFromInline package var stop: Instant
+  /// The `stop` of a workload without an end. Unlike `never`, it can be delayed.
+  package static var openEnd: Instant { Instant(nanoseconds: .max / 2) }
   /// The indices of the processes that receive requests.
   @usableFromInline package var targets: Range<Int>
   /// The sequence numbers of the requests to issue, in ascending order, or nil to issue all requests. Omitting a

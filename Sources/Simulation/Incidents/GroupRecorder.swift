@@ -100,6 +100,15 @@ package struct GroupRecorder: Sendable {
     group.conditions.append(.init(atNS: now.nanoseconds, node: names[node.index], condition: condition))
   }
 
+  /// Records that a node has fallen behind the log, or has caught up with it.
+  package mutating func observe(isLagging: Bool, of node: NodeID, at now: Instant) {
+    guard !isLagging else { return group.lags.append(.init(node: node.index, fromNS: now.nanoseconds)) }
+    guard let open = group.lags.lastIndex(where: { $0.node == node.index }) else {
+      preconditionFailure("only a lagging node can catch up")
+    }
+    group.lags[open].untilNS = now.nanoseconds
+  }
+
   /// Ends the leadership of a node, and the open incidents of its loop.
   package mutating func observeCrash(of node: NodeID, at now: Instant) {
     log.recordCrash(of: node, at: now)

@@ -82,6 +82,18 @@ package struct GroupRecord: Hashable, Sendable, Codable {
     }
   }
 
+  /// A period in which a node lacked entries that had been committed long before.
+  package struct Lag: Hashable, Sendable {
+    package let node: Int
+    package let fromNS: Int64
+    package var untilNS = Int64.max
+
+    package init(node: Int, fromNS: Int64) {
+      self.node = node
+      self.fromNS = fromNS
+    }
+  }
+
   /// The configured number of voters.
   package let size: Int
   /// The committed configurations, beginning with the initial one.
@@ -97,6 +109,7 @@ package struct GroupRecord: Hashable, Sendable, Codable {
   /// The configurations at the time when they first entered a log. In Raft, they apply before they are committed.
   package var proposals: [Membership] = []
   package var conditions: [ConditionChange] = []
+  package var lags: [Lag] = []
   /// The number of remediations that stopped a server.
   package var disruptions = 0
 

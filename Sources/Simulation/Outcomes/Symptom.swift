@@ -38,6 +38,8 @@ package struct Symptom: Hashable, Sendable, Codable {
   /// Further circumstances, which are too fragile for an ID, but which shrinking preserves. Without them, a smaller run
   /// could violate the same check for another reason.
   package var variant: String?
+  /// The expectation, default check or workload without which the failure would go unnoticed; nil if there is none.
+  package var check: String?
   /// Whether an earlier symptom of the run may be the cause of this one, which then is not a finding of its own.
   package var isSecondary = false
 
@@ -88,8 +90,11 @@ package struct Symptom: Hashable, Sendable, Codable {
     (["exit-", "signal-"] + signalNames.values).contains { id.hasPrefix($0) }
   }
 
-  /// Whether this may be the symptom with the given ID.
-  package func matches(_ id: String) -> Bool { self.id == id || alternative == id }
+  /// Returns the ID of a finding's symptom. Findings with the same symptom differ in a suffix such as `@crash-db`.
+  package static func id(ofFinding id: String) -> String { String(id.prefix { $0 != "@" }) }
+
+  /// Whether this may be the symptom of the finding with the given ID.
+  package func matches(_ finding: String) -> Bool { [id, alternative].contains(Self.id(ofFinding: finding)) }
 
   /// Returns the ID, or the alternative if only that one is known.
   package func id(among isKnown: (String) -> Bool) -> String {

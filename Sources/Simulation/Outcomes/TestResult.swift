@@ -57,7 +57,10 @@ extension [TestResult] {
     }
     guard failures.isEmpty else { return failures }
     let hasPassed = contains { $0.outcome == .passed } && !contains { $0.outcome == .unfinished }
-    let detail = hasPassed ? counts : "not checked: " + (isEmpty ? "no test ran" : counts)
-    return [Finding(name: "tests", outcome: hasPassed ? .passed : .inconclusive, detail: detail)]
+    guard hasPassed else {
+      return [Finding(inconclusive: "tests", "not checked: " + (isEmpty ? "no test ran" : counts))]
+    }
+    let ends = filter { $0.outcome == .passed }.map { Instant(nanoseconds: $0.atNS + $0.durationNS) }
+    return [Finding("tests", .held(counts, Evidence(.checks, at: ends)))]
   }
 }

@@ -10,13 +10,17 @@ package struct ExpectationParameters {
   var operations = Scenario.Operations.all
   var kinds: [String] = []
   var budget = Scenario.defaultSearchBudget
-  var check = EventualCheck()
+  var command: EventualCheck.Command?
+  var node: String?
+  var converging: String?
+  var work: [String] = []
   var grace = Scenario.defaultGrace
   var members: [String] = []
 
-  private static let within = Key(
-    "within", \Self.within, .positiveDuration, "The time limit for meeting the expectation."
-  ).required
+  /// What `converges` names in programs that report no values.
+  static let state = "state"
+
+  private static let within = Key("within", \Self.within, .positiveDuration, "The time limit.").required
   static let operations = Key("of", \Self.operations, .word, "The client operations to check.").written {
     $0.operations != .all
   }
@@ -33,30 +37,27 @@ package struct ExpectationParameters {
       }
     ),
     (
-      "recovers",
-      "Checks that the cluster serves reads and writes again within a time limit after the last fault ends.",
+      "recovers", "Checks that the system serves as it does without faults, within a time limit.",
       Section("Settings for this check. The time limit counts from the end of the last fault.", Self()) {
         within
         operations
+        Key("during", \.kinds, .kinds, "The kinds of faults from which a mesh must recover while they last.")
+          .written { !$0.kinds.isEmpty }.otherwise("none")
       }
     ),
     (
-      "converges",
-      "Checks that every rumor, change or committed entry reaches all live nodes within a time limit.",
-      Section("Settings for this check. The time limit counts from the end of the last fault.", Self()) { within }
-    ),
-    (
-      "eventually", "Checks that a command on a node succeeds after the faults have healed.",
-      Section("Settings for this check. The time limit counts from the end of the faults and the workload.", Self())
-      {
-        EventualCheck.keys.map { $0.within(\Self.check) }
-      }
-    ),
-    (
-      "heals", "Checks that service is restored within a time limit while a fault is still active.",
-      Section("Settings for this check. The time limit counts from the beginning of each fault.", Self()) {
-        Key("kinds", \.kinds, .kinds, "The fault kinds that the cluster must heal automatically.").required
+      "eventually", "Checks that a condition holds within a time limit after the faults.",
+      Section("Settings for this check. It needs either `command` or `converges`.", Self()) {
+        Key("command", \.command, .command, "A shell string or an argument list that must exit with code 0.")
+        Key("node", \.node, .text, "The node that runs the command.").otherwise("the first node")
+        Key(
+          "converges", \.converging, .text, "What all nodes must reach: `state`, or a number that servers report.")
+        Key("work", \.work, .valueNames, "The values that must not keep changing without progress, such as `term`.")
+          .written { !$0.work.isEmpty }.otherwise("none")
         within
+      } check: { _, fields throws(ScenarioError) in
+        let (condition, _) = try fields.exactlyOne(of: ["command", "converges"])
+        _ = try fields.exactlyOne(of: [condition, condition == "command" ? "work" : "node"])
       }
     ),
     (
@@ -116,7 +117,7 @@ package struct ExpectationParameters {
   static let names =
     words.map(\.name) + maps.map(\.name).filter { name in !words.contains { $0.name == name } } + [
       "measure", "sometimes", "without",
-    ] + NodeInvariant.Kind.allCases.map(\.rawValue)
+    ] + NodeInvariant.sections.map(\.name)
 
   /// Returns an expectation in scenario syntax.
   package static func written(_ expectation: Scenario.Expectation) -> Tree {
@@ -127,11 +128,15 @@ package struct ExpectationParameters {
     case .linearizable(let budget): return map("linearizable", Self(budget: budget))
     case .recovers(let within, let operations):
       return map("recovers", Self(within: within, operations: operations))
-    case .converges(let within): return map("converges", Self(within: within))
-    case .heals(let kinds, let within): return map("heals", Self(within: within, kinds: kinds))
+    case .recoversDuring(let kinds, let within): return map("recovers", Self(within: within, kinds: kinds))
+    case .converges(let within): return map("eventually", Self(within: within, converging: state))
     case .available(let grace, let members): return map("available", Self(grace: grace, members: members))
     case .redundancy(let within): return map("redundancy", Self(within: within))
-    case .eventually(let check): return map("eventually", Self(check: check))
+    case .eventually(let check):
+      return map("eventually", Self(within: check.within, command: check.command, node: check.node))
+    case .invariant(let invariant) where invariant.kind == .converges:
+      let within = invariant.within ?? .zero
+      return map("eventually", Self(within: within, converging: invariant.value, work: invariant.work))
     case .invariant(let invariant): return invariant.written
     case .isolation(.without(let anomaly)): return .map("without", .plain(anomaly.name))
     case .sometimes(let marks): return .map("sometimes", .list(marks.map { .plain($0.name) }))
@@ -192,11 +197,9 @@ extension ScenarioSchema {
     let without = map(
       "Checks that transactions are free of the given isolation anomaly.", required: ["without"],
       [("without", ExpectationParameters.anomaly.schema)])
-    let invariants = NodeInvariant.Kind.allCases.map {
-      map($0.keys.explanation, required: [$0.rawValue], [($0.rawValue, $0.keys.schema)])
-    }
+    let invariants = NodeInvariant.sections.map { map($1.explanation, required: [$0], [($0, $1.schema)]) }
     let consensus: SchemaValue = [
-      "const": "consensus", "description": .text(NodeInvariant.Kind.consensus.keys.explanation),
+      "const": "consensus", "description": .text(NodeInvariant.sections[0].keys.explanation),
     ]
     return ["anyOf": .list(words + [consensus] + maps + invariants + [without, measure, sometimes])]
   }

@@ -17,7 +17,7 @@ package enum KeyTables {
       ("when", FaultTrigger.keys(Hosts(nodes: [])).rows),
       ("hunt", HuntPlan.keys.rows), ("odds", Odds.keys.rows), ("settle", SettlePlan.keys.rows),
       ("workload", Scenario.WorkloadPlan.allKeys.rows),
-    ] + NodeInvariant.Kind.allCases.map { ($0.rawValue, $0.keys.rows) }
+    ] + NodeInvariant.sections.map { ($0, $1.rows) }
   }
 
   /// Returns the documentation table rows for a fault type, omitting link and disk properties that other tables

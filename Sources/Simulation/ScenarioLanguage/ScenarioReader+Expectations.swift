@@ -96,7 +96,6 @@ extension ScenarioReader {
           case "without": "{without: G2-item}"
           case "sometimes": "{sometimes: [process_crashed]}"
           case "eventually": "{eventually: {command: ./check.sh, within: 30s}}"
-          case "heals": "{heals: {kinds: [crash], within: 30s}}"
           default: "{\(word): {within: 2s}}"
           }
         throw element.mismatch(expected: "a map such as \(sample)")
@@ -117,7 +116,7 @@ extension ScenarioReader {
     let maps = ExpectationParameters.maps
     let names = maps.map(\.name) + ["without", "sometimes", "measure"]
     // The invariants are listed only for the suggestion after a typo.
-    let known = names + NodeInvariant.Kind.allCases.map(\.rawValue) + ["of", "at_most", "at_least"]
+    let known = names + NodeInvariant.sections.map(\.name) + ["of", "at_most", "at_least"]
     let fields = try FieldReader(element.value, name: element.name, keys: known)
     let (key, field) = try fields.exactlyOne(of: names)
     if key == "measure" { return .measure(try measure(field, fields, program, workload: workload)) }
@@ -131,32 +130,43 @@ extension ScenarioReader {
     guard let keys = maps.first(where: { $0.name == key })?.keys else {
       return .sometimes(try marks(field, program, workload: workload))
     }
-    if key == "heals", program.about.heals, !workload {
-      throw ScenarioError(
-        at: field.keyLocation,
-        "'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found '\(program.name)'"
-      )
-    }
-    if key == "eventually" {
-      guard program.processes?.runsCommands == true else {
-        throw field.keyError(
-          "only servers can run a command; expected the program 'server', found '\(program.name)'")
-      }
-      return .eventually(try keys.read(field).check)
+    if key == "eventually" { return try eventually(keys.read(field), field, program) }
+    if let during = field.inner("during"), key == "recovers", !program.about.heals || !workload {
+      throw during.keyError(
+        "only a mesh with 'requests' recovers during faults; found the program '\(program.name)'")
     }
     let checksHealth = key == "recovers" && program.processes?.hasHealthChecks == true
-    if !["converges", "redundancy", "heals"].contains(key), !checksHealth { try requireWorkload(field, workload) }
+    if key != "redundancy", !checksHealth { try requireWorkload(field, workload) }
     _ = try operations(field.inner("of"), program)
     let terms = try keys.read(field)
     switch key {
     case "linearizable": return .linearizable(budget: terms.budget)
-    case "recovers": return .recovers(within: terms.within, of: terms.operations)
-    case "converges": return .converges(within: terms.within)
-    case "heals": return .heals(kinds: terms.kinds, within: terms.within)
+    case "recovers" where terms.kinds.isEmpty: return .recovers(within: terms.within, of: terms.operations)
+    case "recovers": return .recoversDuring(kinds: terms.kinds, within: terms.within)
     case "available": return .available(grace: terms.grace, members: terms.members)
     case "redundancy": return .redundancy(within: terms.within)
     default: preconditionFailure("each entry of `ExpectationParameters.maps` must have a case")
     }
+  }
+
+  private static func eventually(_ terms: ExpectationParameters, _ field: Field, _ program: Scenario.ProgramChoice)
+    throws(ScenarioError) -> Scenario.Expectation
+  {
+    guard program.processes?.runsCommands == true else {
+      if let key = field.inner("command") ?? field.inner("work") {
+        throw key.keyError("this key applies to servers; expected the program 'server', found '\(program.name)'")
+      }
+      _ = try field.inner("converges")?.word(of: [ExpectationParameters.state])
+      return .converges(within: terms.within)
+    }
+    if let command = terms.command {
+      return .eventually(EventualCheck(command: command, within: terms.within, node: terms.node))
+    }
+    var invariant = NodeInvariant(.converges)
+    invariant.value = terms.converging ?? ""
+    invariant.within = terms.within
+    invariant.work = terms.work
+    return .invariant(invariant)
   }
 
   /// Rejects an expectation that needs clients or a known membership if the scenario lacks them.
@@ -174,7 +184,6 @@ extension ScenarioReader {
     }
     switch expectation {
     case .redundancy: try requireMembership("redundancy")
-    case .heals where !program.about.heals: try requireMembership("heals")
     case .measure(let bound) where !program.about.measures.contains(bound.measure):
       if Scenario.Measure.ofKnownMembers.contains(bound.measure) { try requireMembership(bound.measure.name) }
       if bound.measure.needsOperations { try requireWorkload(element, workload) }
@@ -297,7 +306,7 @@ extension Scenario.Expectation {
     case .isolation:
       workload.name == Register.reported.name || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
-    case .safety, .recovers, .converges, .heals, .available, .redundancy, .measure, .eventually, .noLeaks,
+    case .safety, .recovers, .converges, .recoversDuring, .available, .redundancy, .measure, .eventually, .noLeaks,
       .invariant, .sometimes:
       true
     }
@@ -311,14 +320,14 @@ extension Scenario.Expectation {
 }
 
 extension ScenarioReader {
-  /// Throws if a `heals` expectation names a kind of fault that the scenario never injects.
+  /// Throws if `recovers.during` names a kind of fault that the scenario never injects.
   static func rejectAbsentKinds(
     _ expectations: [Scenario.Expectation], _ faults: [PlannedFault], _ expect: Field
   ) throws(ScenarioError) {
-    for case .heals(let kinds, _) in expectations {
+    for case .recoversDuring(let kinds, _) in expectations {
       let there = Set(faults.flatMap { $0.actions.map(\.kind) })
       guard let absent = kinds.first(where: { !there.contains($0) }) else { continue }
-      throw ScenarioError(at: expect.value.location, "'heals': the scenario has no fault of kind '\(absent)'")
+      throw ScenarioError(at: expect.value.location, "'recovers': the scenario has no fault of kind '\(absent)'")
     }
   }
 }

@@ -25,18 +25,8 @@ extension SettlePlan {
   }
 }
 
-extension EventualCheck {
-  static let keys: [Key<EventualCheck>] = [
-    Key(
-      "command", \.command, commandFormat,
-      "The command to run, as a shell string or an argument list. It must exit with code 0."
-    )
-    .required,
-    Key("within", \.within, .positiveDuration, "How long the command is retried.").required,
-    Key("node", \.node, Format<String>.text, "The node that runs the command. The default is the first node."),
-  ]
-
-  private static var commandFormat: Format<Command> {
+extension Format<EventualCheck.Command> {
+  static var command: Self {
     Format(
       read: { field throws(ScenarioError) in
         let expected = "a command, as a string or a list of arguments"

@@ -52,12 +52,11 @@ extension Scenario {
   package var evaluatesGroup: Bool {
     let group = group
     if group.loop != nil { return true }
-    // A mesh has its own versions of `heals` and of some measures.
+    // A mesh has its own versions of some measures.
     let program = cluster.program.about
     return expectations.contains {
       switch $0 {
       case .available, .redundancy: true
-      case .heals: group.reportsMembership && !program.heals
       case .measure(let bound):
         Measure.ofGroups.contains(bound.measure) && !(program.heals && program.measures.contains(bound.measure))
       default: false

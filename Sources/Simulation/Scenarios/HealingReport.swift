@@ -34,7 +34,7 @@ package struct HealingReport: Hashable, Sendable {
     /// Returns the scenario's time limit for healing this fault; nil if healing is not expected.
     package func bound(in scenario: Scenario) -> Nanoseconds? {
       scenario.expectations.compactMap {
-        if case .heals(let kinds, let bound) = $0, kinds.contains(kind) { bound } else { nil }
+        if case .recoversDuring(let kinds, let bound) = $0, kinds.contains(kind) { bound } else { nil }
       }.min()
     }
 

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 
 /// An expectation about the named values that real servers report, such as their term or commit index.
 package struct NodeInvariant: Hashable, Sendable {
-  package enum Kind: String, CaseIterable, Sendable {
+  package enum Kind: String, Sendable {
     /// The invariants of a consensus protocol with terms and a log, such as Raft.
     case consensus
     /// All nodes report the same `value` for the same `keys`.
@@ -10,7 +10,7 @@ package struct NodeInvariant: Hashable, Sendable {
     /// A node's `value` never decreases.
     case monotonic
     /// After the faults have healed, every node reaches the `value` of the most advanced node.
-    case catchUp = "catch_up"
+    case converges
   }
 
   package var kind: Kind

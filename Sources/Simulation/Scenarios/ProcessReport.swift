@@ -4,6 +4,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStorage
 import FaultlineTelemetry
+import FaultlineTimeline
 
 /// A point at which a real program can crash, with a sample of the file system states that the crash can leave.
 package struct CrashPoint: Hashable, Sendable {
@@ -76,20 +77,6 @@ package struct ProgramFile: Hashable, Codable, Sendable {
   }
 }
 
-/// The results of the health check of one node.
-package struct HealthRecord: Sendable {
-  package let process: Int
-  /// The maximum delay between the node's recovery and a passing health check.
-  package let delay: Nanoseconds
-  /// The time of each health check, with the reason if the check failed.
-  package var results: [(at: Instant, failure: FailureReason?)] = []
-
-  package init(process: Int, delay: Nanoseconds) {
-    self.process = process
-    self.delay = delay
-  }
-}
-
 /// A server exit that was not forced by a fault and is allowed by the scenario.
 package struct ProcessExit: Hashable, Sendable {
   package enum Reason: Sendable { case failure, diskError, workDone }
@@ -110,6 +97,8 @@ package struct ProcessExit: Hashable, Sendable {
     self.detail = detail
     self.clues = clues
   }
+
+  package var crash: CrashLoop.Crash { CrashLoop.Crash(at: at, uptime: uptime) }
 }
 
 extension Scenario.Measure {
@@ -144,9 +133,12 @@ package struct ProcessReport: Sendable {
   package var valueNames: Set<String> = []
   /// The assertions that the programs must reach, each with the number of times it was satisfied.
   package var properties: [MarkCount] = []
-  package var health: [HealthRecord] = []
+  /// Whether a program has reported any assertion.
+  package var hasAssertions = false
+  /// The health checks of the nodes that have served at some time.
+  package var healthChecks: [Attempt] = []
   /// The result of each expectation about node values.
-  package var invariants: [NodeInvariant: Finding] = [:]
+  package var invariants: [NodeInvariant: CheckResult] = [:]
   /// The calls between hosts in chronological order, and what they show; empty unless the scenario has services.
   package var calls: [ServiceCall] = []
   package var dependencies: [Dependency] = []
@@ -163,8 +155,8 @@ package struct ProcessReport: Sendable {
   package var exits: [ProcessExit] = []
   /// The nodes whose command exited with code 0 and was not restarted.
   package var finished: [ProcessExit] = []
-  /// The time of the most recent server start.
-  package var lastServerStart = Instant.zero
+  /// The time of the most recent server start on each node.
+  package var serverStarts: [Int: Instant] = [:]
   /// The number of leader changes since the cluster became ready.
   package var failovers = 0
   /// The results of the settle and verify phases; nil unless the run completed all phases.
@@ -193,13 +185,13 @@ package struct ProcessReport: Sendable {
 
   /// Ends the run as inconclusive, because the cluster did not become ready or a client is broken.
   package mutating func giveUp(_ sentence: String, as name: String = Finding.service) {
-    if !endsRun { limit = Finding(name: name, outcome: .inconclusive, detail: sentence) }
+    if !endsRun { limit = Finding(inconclusive: name, sentence) }
   }
 
   package mutating func hit(limit name: String, at now: Instant, _ detail: String) {
     guard limit == nil else { return }
     limit = Finding(
-      name: Finding.limit, outcome: .inconclusive,
-      detail: "the run hit a Faultline limit (\(name)) at \(HumanFormat.moment(now.nanoseconds)): \(detail)")
+      inconclusive: Finding.limit,
+      "the run hit a Faultline limit (\(name)) at \(HumanFormat.moment(now.nanoseconds)): \(detail)")
   }
 }

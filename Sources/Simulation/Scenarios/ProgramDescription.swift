@@ -25,7 +25,7 @@ package struct ProgramDescription: Sendable {
   /// The number from which generated node names start, such as 1 for `n1`. Used if the scenario specifies only a
   /// node count.
   package let firstNodeNumber: Int
-  /// Whether the program repairs faults, as the `heals` expectation requires.
+  /// Whether the program repairs faults, as `recovers.during` requires.
   package let heals: Bool
   /// The program-specific measures.
   package let measures: [Scenario.Measure]

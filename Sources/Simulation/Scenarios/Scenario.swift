@@ -249,7 +249,7 @@ package struct Scenario: Hashable, Sendable {
     case converges(within: Nanoseconds)
     /// Expects the cluster to recover from each fault of the given kinds while the fault is still active. The
     /// affected keys must be served again within the given time after the fault starts.
-    case heals(kinds: [String], within: Nanoseconds)
+    case recoversDuring(kinds: [String], within: Nanoseconds)
     /// The service must serve clients whenever a majority of its intended members has been up and connected for
     /// `grace`. If `members` is empty, the program's settings determine them.
     case available(grace: Nanoseconds, members: [String] = [])

@@ -1,18 +1,14 @@
 import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTimeline
 import FaultlineWorkloads
 
 /// A check that is enabled by default for real programs. A scenario can disable it by name.
 package enum DefaultCheck: String, CaseIterable, Sendable {
-  /// Every node recovers after the last fault, and serves every key and every kind of operation.
+  /// After the last fault, the workload and the nodes run as they do without faults.
   case serviceRecovers = "service-recovers"
   case noCrashLoop = "no-crash-loop"
-  case testEnds = "test-ends"
-  /// No fault causes a long-running node to exit as if its work were complete.
-  case workerKeepsRunning = "worker-keeps-running"
-  /// A node that runs to completion without faults also runs to completion when faults are injected.
-  case jobFinishes = "job-finishes"
   /// Checks that a hunt on a leader-based cluster causes at least one leader change.
   case failover
 }
@@ -25,6 +21,39 @@ extension Scenario {
     baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
     baseline.choices = []
     return baseline.faults.count < faults.count ? baseline : nil
+  }
+
+  /// Whether the workload runs without a pause until the system has recovered. A test fails if it meets a server that
+  /// has yet to start, so tests wait for the nodes instead.
+  package var continuesWorkload: Bool {
+    guard let workload, !workload.isSuite else { return false }
+    return workload.stop >= .zero + duration && workload.only == nil && !(workload.operations.base is TestRuns)
+  }
+
+  package var isSuite: Bool { workload?.isSuite == true }
+
+  package var eventualChecks: [EventualCheck] {
+    expectations.compactMap { if case .eventually(let check) = $0 { check } else { nil } }
+  }
+
+  /// Whether an expectation checks what the reads of a key-value store return.
+  package var checksData: Bool {
+    expectations.contains {
+      switch $0 {
+      case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads, .equalReplicas: true
+      default: false
+      }
+    }
+  }
+
+  /// An empty log for the operations of this scenario.
+  package var attemptLog: AttemptLog {
+    let generated = workload.flatMap { $0.isGenerated ? $0.operations.base : nil }
+    let auxiliary = generated.map { workload in workload.functions.filter { !workload.probedFunctions.contains($0) }
+    }
+    return AttemptLog(
+      auxiliaryNames: auxiliary?.map(\.name) ?? [],
+      localReadModes: ReadMode.allCases.filter(\.isLocal).map { .text($0.name.description) })
   }
 
   /// Whether the output of tests triggers all faults. Such a test knows its faults, so it shows recovery if it passes
@@ -43,6 +72,8 @@ package struct SettlePlan: Hashable, Sendable {
   /// backoff of 120 s.
   package var limit = Nanoseconds.seconds(300)
   package var skipped: [DefaultCheck] = []
+  /// The least number of attempts that a baseline run must measure; zero for other runs. It has no scenario key.
+  package var sampleSize = 0
 
   package init() {}
 }
@@ -54,12 +85,16 @@ package struct EventualCheck: Hashable, Sendable {
     case words([String])
   }
 
-  package var command = Command.shell("")
-  package var within = Nanoseconds.zero
+  package let command: Command
+  package let within: Nanoseconds
   /// The name of the node that runs the command; nil for the first node that is present.
-  package var node: String?
+  package let node: String?
 
-  package init() {}
+  package init(command: Command, within: Nanoseconds, node: String?) {
+    self.command = command
+    self.within = within
+    self.node = node
+  }
 }
 
 /// The results of the settle and verify phases of a run.
@@ -69,32 +104,34 @@ package struct SettleReport: Sendable {
     package let check: DefaultCheck
     package let detail: String
     package let clues: [Clue]
-    /// Whether the part of the system that failed to recover had worked earlier in the run. If it never worked, the
-    /// scenario may be misconfigured.
-    package let hasWorked: Bool
-    /// The start of the last successful operation of that part; nil if it is unknown.
+    /// The start of the last successful attempt of that part; nil if it is unknown.
     package var lastWorkedAt: Instant?
     /// An alternative explanation for the failure that does not blame the servers; nil if there is none.
     package var alternativeCause: String?
 
-    package init(_ check: DefaultCheck, _ detail: String, clues: [Clue] = [], hasWorked: Bool = true) {
+    package init(_ check: DefaultCheck, _ detail: String, clues: [Clue] = [], alternativeCause: String? = nil) {
       self.clues = clues
       self.check = check
       self.detail = detail
-      self.hasWorked = hasWorked
+      self.alternativeCause = alternativeCause
     }
+
+    /// The alternative cause of a failure of something that has worked neither in this run, nor without faults.
+    package static let neverWorked = "it never worked, so check the scenario"
   }
 
   package enum CommandResult: Sendable {
-    case passed(after: Nanoseconds)
+    case passed(after: Nanoseconds, at: Instant)
     case failed(String)
     case couldNotRun(String)
   }
 
   package var failures: [Failure] = []
   package var commands: [EventualCheck: CommandResult] = [:]
-  /// The time from the end of the planned duration until the system served requests again.
-  package var settlingTime = Nanoseconds.zero
+  /// The errors that the baseline run has too; nil if no error made it necessary to measure them.
+  package var tolerance: Tolerance?
+  /// Whether a readiness command had to pass again.
+  package var hasCheckedReadiness = false
   /// The number of successful final reads.
   package var finalReads = 0
   /// The number of the first operation in the last round of final reads.

@@ -36,8 +36,9 @@ enum Sets {
       single("leader_changes", Double(1 + seed % 3), unit: "1"),
       single("availability", 100 - Double(seed % 5) / 10, unit: "%"),
     ]
+    let detail = "a \"detail\", with a comma"
     summary.expectations = [
-      .init(name: "safety", outcome: seed % 7 == 0 ? .violated : .passed, detail: "a \"detail\", with a comma")
+      Finding("safety", seed % 7 == 0 ? .violated(detail) : .held(detail, Evidence(.nodes, at: [.zero])))
     ]
     summary.marks = [MarkCount(name: "split vote", count: UInt64(seed % 2))]
     return RunRow(summary, fingerprint: seed % 7 == 0 ? "log-matching · follower" : nil, cpuNS: seed * 900)

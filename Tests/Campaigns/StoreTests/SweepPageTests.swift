@@ -33,7 +33,7 @@ struct SweepPageTests {
 
   private static func fail(_ summary: inout RunSummary, _ detail: String) {
     summary.verdict = .violation
-    summary.expectations = [.init(name: "recovers", outcome: .violated, detail: detail)]
+    summary.expectations = [.init("recovers", .violated(detail))]
   }
 
   private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
@@ -123,7 +123,7 @@ struct SweepPageTests {
     }
   }
 
-  @Test("An incomplete sweep without failures is inconclusive, but its exit code is 0")
+  @Test("An incomplete sweep without failures is inconclusive")
   func incomplete() throws {
     func last(_ summary: SweepSummary) -> Substring {
       ResultsText.text(summary, style: .plain, width: 120).split(separator: "\n").last!.drop { $0 == " " }
@@ -133,7 +133,7 @@ struct SweepPageTests {
       // Every seventh seed fails, and these are missing.
       var summary = try Sets.make("\(directory)/a", plan) { seed, _ in seed % 7 != 0 }.summary()
       #expect(last(summary) == "? storm finished 35 of 40 runs, none of them failed.")
-      #expect(summary.exitCode == 0)
+      #expect(summary.exitCode == 2)
       #expect(Self.text(ResultsJSON.line(summary)).hasPrefix("{\"verdict\":\"inconclusive\""))
       let page = Self.text(SweepPage(summary, []).bytes)
       #expect(page.contains("storm finished 35 of 40\u{A0}runs, none of them failed."))

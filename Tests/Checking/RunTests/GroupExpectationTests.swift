@@ -52,15 +52,22 @@ struct GroupExpectationTests {
 
   @Test(
     "Faults that leave no working majority excuse an outage",
-    arguments: [
-      "crash: [n1, n2]", "pause: [n1, n2]", "partition: {groups: [[n1], [n2], [n3]]}",
-      "link: {from: n1, to: [c1, c2], drop: 100%}", "link: {from: [n1, n2], to: all, loss: 95%}",
-      "slow: {nodes: [n1, n2], each: 2s}",
-    ])
+    arguments: ["crash: [n1, n2]", "pause: [n1, n2]", "partition: {groups: [[n1], [n2], [n3]]}"])
   func excuses(fault: String) throws {
     let result = try Self.run(Self.scenario(Self.available, "{at: 1s, for: 8s, \(fault)}"))
     #expect(try #require(Self.value(.unavailability, result)) > 4e9)
     #expect(result.findings[0].outcome == .passed)
+  }
+
+  @Test(
+    "An outage under faults that may or may not leave a working majority is not judged, and does not pass",
+    arguments: [
+      "link: {from: n1, to: [c1, c2], drop: 100%}", "link: {from: [n1, n2], to: all, loss: 95%}",
+      "slow: {nodes: [n1, n2], each: 2s}",
+    ])
+  func unjudged(fault: String) throws {
+    let result = try Self.run(Self.scenario(Self.available, "{at: 1s, for: 8s, \(fault)}"))
+    #expect(result.findings[0].outcome == .inconclusive)
   }
 
   @Test(
@@ -87,6 +94,16 @@ struct GroupExpectationTests {
     #expect(try Self.run(Self.scenario(Self.redundancy, faults)).verdict == .inconclusive)
   }
 
+  @Test(
+    "A voter that keeps failing, or that cannot keep up with the log, restores no redundancy",
+    arguments: [
+      "{at: 1s, for: 13s, partition: {isolate: n3}, flap: {up: 500ms, down: 3s}}",
+      "{at: 1s, for: 12s, link: {from: n1, to: n3, bandwidth: 1kB/s}}",
+    ])
+  func halfAliveVoter(fault: String) throws {
+    #expect(try Self.run(Self.scenario(Self.redundancy, fault)).verdict == .inconclusive)
+  }
+
   @Test("A voter that returns by itself does not make up for a loss that could not be checked")
   func returnIsNoRepair() throws {
     let faults = "{at: 1s, for: 1s, crash: n2}, {at: 4s, crash: [n3, n4]}"
@@ -97,14 +114,6 @@ struct GroupExpectationTests {
   func shrinkingAfterScript() throws {
     let faults = "{at: 500ms, membership: {learn: n4}}, {at: 1s, crash: n3}"
     #expect(try Self.run(Self.scenario(Self.redundancy, faults, raft: Self.shrinking)).verdict == .violation)
-  }
-
-  @Test("The crash of a spare is no evidence that crashes are healed")
-  func unrelatedFault() throws {
-    let scenario = try Self.scenario(
-      "{heals: {kinds: [crash], within: 5s}}", "{at: 1s, for: 2s, pause: n3}, {at: 2s, crash: n5}",
-      raft: "healing: {policy: none}", cluster: "nodes: 5")
-    #expect(try Self.run(scenario).verdict == .inconclusive)
   }
 
   @Test("A crash loop is detected even if each process lives for only one cycle")
@@ -124,8 +133,7 @@ struct GroupExpectationTests {
 
   @Test("The intended members follow replacements, and the repairs are measured")
   func replacements() throws {
-    let expect =
-      "\(Self.available), \(Self.redundancy), {heals: {kinds: [crash], within: 5s}}, {measure: benefit, at_least: 40}"
+    let expect = "\(Self.available), \(Self.redundancy), {measure: benefit, at_least: 40}"
     let faults = "{at: 1s, crash: n1}, {at: 7s, crash: n2}"
     let result = try Self.run(Self.scenario(expect, faults, raft: "healing: {\(Self.loop)}", cluster: "nodes: 5"))
     #expect(result.findings.filter { $0.outcome != .passed } == [])

@@ -18,7 +18,7 @@ struct HealingStudyTests {
     duration: 300s
     cluster: {nodes: 6, program: mesh, mesh: {topology: ring, requests: 5/s}}
     faults: [{at: 20s, for: 60s, crash: n4}]
-    expect: [safety, {heals: {kinds: [crash], within: 30s}}]
+    expect: [safety, {recovers: {during: [crash], within: 30s}}]
     """
 
   static func at(_ seconds: Double) -> Instant { .zero + Nanoseconds(Int64(seconds * 1_000_000_000)) }
@@ -280,7 +280,7 @@ struct HealingStudyTests {
     let result = try Run(
       Repository.read("scenarios/mesh/heal-crash.yaml", ("cluster.mesh.healing", "off")), telemetry: .off
     ).perform()
-    #expect(result.findings.first { $0.name == "heals" }?.outcome == .violated)
+    #expect(result.findings.first { $0.name == "recovers" }?.outcome == .violated)
     #expect(result.figures.first { $0.measure == .healRate }?.value(.max) == 0)
     #expect(!result.figures.contains { $0.measure == .wrongActions || $0.measure == .healingMessages })
     #expect(result.violations.isEmpty)

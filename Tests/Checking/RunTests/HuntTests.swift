@@ -16,10 +16,10 @@ struct HuntTests {
   static let checks = [
     "hunt": [
       "safety", "linearizable", "read_your_writes", "monotonic_reads", "monotonic_writes", "committed_reads",
-      "recovers:", "converges:", "{measure: lost_writes",
+      "recovers:", "eventually:", "{measure: lost_writes",
     ],
-    "hunt-mesh": ["safety", "recovers:", "converges:"],
-    "hunt-identity": ["safety", "converges:"],
+    "hunt-mesh": ["safety", "recovers:", "eventually:"],
+    "hunt-identity": ["safety", "eventually:"],
   ]
 
   @Test("Runs that pass under one kind of fault do not make up for inconclusive runs under another")

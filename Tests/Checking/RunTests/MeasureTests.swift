@@ -47,7 +47,7 @@ struct MeasureTests {
   func wiped() throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s, stop: 4s}",
-      faults: "[{at: 5s, for: 1s, wipe: all}]", expect: "[{converges: {within: 5s}}]",
+      faults: "[{at: 5s, for: 1s, wipe: all}]", expect: "[{eventually: {converges: state, within: 5s}}]",
       more: "disks: {budget: unlimited}")
     #expect(result.findings.map(\.outcome) == [.violated], "\(result.findings)")
   }
@@ -57,7 +57,8 @@ struct MeasureTests {
     let result = try Self.run(
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s, stop: 18s}",
       faults: "[{at: 3s, for: 6s, disk: {nodes: all, lost: 100%}}, {at: 5s, for: 1s, power: all}]",
-      expect: "[safety, {converges: {within: 5s}}]", more: "disks: {budget: unlimited}\non_violation: continue")
+      expect: "[safety, {eventually: {converges: state, within: 5s}}]",
+      more: "disks: {budget: unlimited}\non_violation: continue")
     let lost = try Self.figures(.lostWrites, result).values[0]
     let acknowledged = result.recording.history.count {
       $0.kind == .outcome(.ok) && ($0.at > .zero + .seconds(3)) && $0.at <= .zero + .seconds(5)
@@ -80,7 +81,8 @@ struct MeasureTests {
   @Test("`converges` is inconclusive if the last fault ends with the run")
   func endsWithTheRun() throws {
     let result = try Self.run(
-      program: "mesh", nodes: 5, faults: "[{at: 15s, for: 5s, crash: n3}]", expect: "[{converges: {within: 5s}}]")
+      program: "mesh", nodes: 5, faults: "[{at: 15s, for: 5s, crash: n3}]",
+      expect: "[{eventually: {converges: state, within: 5s}}]")
     #expect(result.findings.map(\.outcome) == [.inconclusive], "\(result.findings)")
   }
 
@@ -90,7 +92,8 @@ struct MeasureTests {
   func learnsAgain(bound: String, outcome: Finding.Outcome) throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 10/s, mix: {put: 100%}, start: 1s, stop: 16s}",
-      expect: "[{converges: {within: \(bound)}}]", more: "choices: [{node: n2, number: 100, failure: true}]")
+      expect: "[{eventually: {converges: state, within: \(bound)}}]",
+      more: "choices: [{node: n2, number: 100, failure: true}]")
     #expect(result.recording.incidents.exits == 1 && result.recording.lastStarts[1] > .zero + .seconds(8))
     #expect(result.findings.map(\.outcome) == [outcome], "\(result.findings)")
   }

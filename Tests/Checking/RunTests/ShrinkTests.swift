@@ -95,7 +95,7 @@ struct ShrinkTests {
   func sameHosts() throws {
     let faults = (1...8).map { "{at: \($0)s, for: 10ms, pause: random}" }.joined(separator: ", ")
     let whole = try scenario(
-      "{faultline: 1, name: a, duration: 9s, cluster: {nodes: 7}, faults: [\(faults)], expect: [{converges: {within: 500ms}}]}"
+      "{faultline: 1, name: a, duration: 9s, cluster: {nodes: 7}, faults: [\(faults)], expect: [{eventually: {converges: state, within: 500ms}}]}"
     )
     func hosts(in scenario: Scenario) throws -> [[NodeID]] {
       try Run(scenario, telemetry: .off).perform().recording.faults.flatMap(\.occurrences).map(\.hosts)

@@ -68,7 +68,7 @@ struct VerdictTests {
   @Test("`converges` is violated if replicas have lost acknowledged changes")
   func lostChanges() throws {
     let text = Self.replicas(
-      "[safety, {converges: {within: 15s}}, {measure: lost_changes, at_most: 0}]",
+      "[safety, {eventually: {converges: state, within: 15s}}, {measure: lost_changes, at_most: 0}]",
       faults: "[{at: 4s, for: 1s, wipe: n2}]")
     let result = try Self.run(text)
     #expect(result.findings.map(\.outcome) == [.passed, .violated, .violated])
@@ -218,7 +218,7 @@ struct VerdictTests {
         - {at: 2755ms, for: 1ms, crash: [n1, n2, n4]}
         - {at: 2951ms, damage: {nodes: n3, records: 1}, choices_of: {fault: 9, number: 0}}
         - {at: 2951ms, for: 1ms, crash: [n1, n3, n4]}
-      expect: [{converges: {within: 3s}}]
+      expect: [{eventually: {converges: state, within: 3s}}]
       """)
     // The budget suppresses the fault on the second disk.
     #expect(result.verdict == .inconclusive)

@@ -123,15 +123,20 @@ struct BuiltInClientTests {
   }
 
   @Test(
-    "A successful read with a corrupt value is a violation", .slow,
+    "A corrupt value is a violation, unless the client could never parse one", .slow,
     arguments: [
       ("http", http("200 OK", "12x")), ("http", http("200 OK", "12\0")), ("redis", "$3\r\n12x\r\n"),
       ("etcd", http("200 OK", "<html>")),
       ("etcd", http("200 OK", #"{"kvs": [{"value": "!", "mod_revision": "2"}]}"#)),
     ])
   func corruptValue(client: String, response: String) throws {
-    let result = try Self.workspace(client, [response], function: "get").run()
+    let valid = [
+      "http": Self.http("200 OK", "1"), "redis": "$1\r\n1\r\n",
+      "etcd": Self.http("200 OK", #"{"kvs": [{"value": "MQ==", "mod_revision": "2"}]}"#),
+    ]
+    let result = try Self.workspace(client, [try #require(valid[client]), response], function: "get").run()
     #expect(result.status == 1 && result.text.contains("replies-are-valid violated"), "\(result.text)")
+    #expect(try Self.workspace(client, [response], function: "get").run().status == 2)
   }
 
   @Test("A client without a process fails while the server is down or its name does not resolve, and then recovers")

@@ -132,7 +132,7 @@ struct ComposeTests {
     )
     let result = try project.faultline(["hunt", "compose.yaml", "--runs", "8", "--fail-fast", "--out", "h"])
     guard lock == "mkdir" else { return #expect(result.status == 0, "\(result.text)") }
-    #expect(result.status == 1 && result.output.contains("a was not healthy"), "\(result.text)")
+    #expect(result.status == 1 && result.output.contains("no health check of a succeeded"), "\(result.text)")
     #expect(try project.run(file: "h/finding-1.yaml").status == 1)
   }
 

@@ -20,15 +20,13 @@ private final class Project {
     try #require(try Tool.run(arguments, in: directory, program: "/usr/bin/cc").status == 0)
   }
 
-  /// Runs a command, and returns its exit code and the state of each finding, keyed by ID.
+  /// Runs a command, and returns its exit code and the state of each symptom, which is `accepted` only if all its findings are.
   func states(_ arguments: String...) throws -> (status: Int32, states: [String: String]) {
     let result = try Tool.run(arguments + ["--format", "json"], in: directory)
     let scenario = (try Tool.object(result.output)["scenarios"] as? [[String: Any]])?.first
     let findings = try #require(scenario?["findings"] as? [[String: Any]], "\(result.text)")
-    return (
-      result.status,
-      Dictionary(uniqueKeysWithValues: findings.map { ("\($0["id"] ?? "")", "\($0["state"] ?? "")") })
-    )
+    let states = findings.map { ("\($0["id"] ?? "")".prefix { $0 != "@" }.description, "\($0["state"] ?? "")") }
+    return (result.status, Dictionary(states) { $0 == "accepted" ? $1 : $0 })
   }
 
   func hunt(runs: Int, shrink: String = "1ms") throws -> (status: Int32, states: [String: String]) {
@@ -42,8 +40,12 @@ private final class Project {
     try text.write(toFile: "\(directory)/\(name)", atomically: true, encoding: .utf8)
   }
 
-  func accept(_ ids: String...) throws {
-    let entries = ids.map { "  - {id: \($0), scenario: store, status: accepted, reason: known}\n" }
+  func accept(_ ids: String..., under faults: [String] = ["crash", "power", "stop"]) throws {
+    let entries = ids.flatMap { id in
+      faults.enumerated().map { index, fault in
+        "  - {id: \(id)\(index == 0 ? "" : "@" + fault), scenario: store, status: accepted, reason: known, under: [\(fault)]}\n"
+      }
+    }
     try write("findings:\n" + entries.joined(), to: "findings.yaml")
   }
 }
@@ -63,7 +65,7 @@ struct FindingTests {
     try project.accept(lock, "unknown-value")
     #expect(try project.hunt(runs: 0) == (1, [lock: "accepted", "unknown-value": "accepted", "lost-write": "new"]))
     #expect(try project.read("out/junit.xml").contains(#"name="lost-write""#))
-    #expect(try project.read("out/junit.xml").contains(#"failures="1" errors="0" skipped="2""#))
+    #expect(try project.read("out/junit.xml").contains(#"failures="1" errors="0" skipped="6""#))
     try project.build("STALE_LOCK", "WRONG_OFFSET")
     #expect(
       try project.hunt(runs: 2) == (0, [lock: "accepted", "unknown-value": "accepted", "lost-write": "fixed"]))
@@ -207,7 +209,7 @@ struct FindingTests {
     #expect(hung.status == 1 && hung.states.contains { $0.key.contains("recovers-") && $0.value == "new" })
   }
 
-  @Test("Accepting an error does not accept another one that differs only after a quoted name")
+  @Test("Accepting an error accepts neither a similar one, nor the same one under other faults")
   func quotedName() throws {
     let project = try Project()
     func hunt(failingWith error: String) throws -> (status: Int32, states: [String: String]) {
@@ -231,6 +233,9 @@ struct FindingTests {
     }
     try project.accept("exit-1-cannot-open-a-db-locked")
     #expect(try hunt(failingWith: "locked").states["exit-1-cannot-open-a-db-locked"] == "accepted")
+    try project.accept("exit-1-cannot-open-a-db-locked", under: ["partition"])
+    #expect(try hunt(failingWith: "locked").states["exit-1-cannot-open-a-db-locked"] == "new")
+    try project.accept("exit-1-cannot-open-a-db-locked")
     let other = try hunt(failingWith: "corrupt")
     #expect(other.status == 1 && other.states["exit-1-cannot-open-a-db-corrupt"] == "new")
   }
@@ -273,13 +278,13 @@ struct FindingTests {
     #expect(try Tool.run(command, in: project.directory).status == 0)
   }
 
-  @Test("A server that is dead for good does not pass because its exit is accepted")
+  @Test("No acceptance covers a failure without faults")
   func acceptedWithoutEvidence() throws {
     let project = try Project()
     try "#!/bin/sh\nexit 3\n".write(toFile: "\(project.directory)/store", atomically: true, encoding: .utf8)
     chmod("\(project.directory)/store", 0o755)
     try project.accept("exit-3")
-    #expect(try project.hunt(runs: 3) == (2, ["exit-3": "accepted"]))
+    #expect(try project.hunt(runs: 3) == (1, ["exit-3": "new"]))
   }
 
   @Test("`crashes` has the same findings, and its shards can be merged and reported", .slow)

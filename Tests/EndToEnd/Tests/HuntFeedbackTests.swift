@@ -3,6 +3,8 @@ import Testing
 
 @Suite("Hunt feedback", .enabled(if: ServerRun.isSupported))
 struct HuntFeedbackTests {
+  private static let exitsOnly = "--set=settle.skip=service-recovers"
+
   private func hunt(_ defect: String, _ arguments: String..., in directory: String) throws -> Tool.ProcessResult {
     let scenario = [
       "\(Tool.root)/scripts/scoreboards/hunts/windows.yaml", "--set", "cluster.server.environment.DEFECT=\(defect)",
@@ -46,7 +48,7 @@ struct HuntFeedbackTests {
         "server.py": "import os, time\nfor _ in range(int(os.getenv('CALLS'))): os.stat('/')\ntime.sleep(999)"
       ])
     let result = try workspace.faultline(
-      "hunt", "run.yaml", "--set", "duration=2s", "--runs", "40", "--no-report", "--out", "h")
+      "hunt", "run.yaml", "--set", "duration=2s", Self.exitsOnly, "--runs", "40", "--no-report", "--out", "h")
     let expensive = try Tool.query("SELECT id FROM runs WHERE point = 1", in: "\(workspace.directory)/h")
     #expect(result.status == 0 && (1...12).contains(expensive.count), "\(result.text)")
   }
@@ -169,7 +171,7 @@ struct HuntFeedbackTests {
     let workspace = try Workspace(
       "nodes: 1, server: {command: sleep 99}",
       "hunt: {without: [partition, latency, link, pause, slow, crash, power, clock, hold_thread]}")
-    let result = try workspace.faultline("hunt", "run.yaml", "--runs", "5")
+    let result = try workspace.faultline("hunt", "run.yaml", Self.exitsOnly, "--runs", "5")
     #expect(result.status == 2 && result.output.contains("No fault had an effect"), "\(result.text)")
   }
 
@@ -188,7 +190,7 @@ struct HuntFeedbackTests {
       "nodes: 1, server: {command: python3 -S /scenario/node.py}",
       "hunt: {without: [partition, latency, link, pause, slow, crash, power, disk, clock, hold_thread], actions: [{pause: n1, for: 1s}]}",
       files: ["node.py": program])
-    let result = try workspace.faultline("hunt", "run.yaml", "--runs", "40", "--shrink", "1ms")
+    let result = try workspace.faultline("hunt", "run.yaml", Self.exitsOnly, "--runs", "40", "--shrink", "1ms")
     #expect(result.status == 0, "\(result.text)")
   }
 

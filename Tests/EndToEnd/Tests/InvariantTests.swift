@@ -69,6 +69,17 @@ struct InvariantTests {
     #expect(result.status == 2 && result.text.contains("n3 did not report 'commit'"), "\(result.text)")
   }
 
+  @Test(
+    "Values from before a restart say nothing about the restarted node",
+    arguments: ["agree: {value: checksum, for_each: applied}", "monotonic: {value: term, durable: true}"])
+  func staleEvidence(expectation: String) throws {
+    let workspace = try workspace("faults: [{at: 2s, for: 1s, crash: n3}]")
+    #expect(try workspace.run("expect=[\(expectation)]").status == 0)
+    #expect(
+      try workspace.run("expect=[\(expectation)]", "cluster.server.environment.BUG=hangs-after-restart").status == 2
+    )
+  }
+
   @Test("The result of a probe that began before a restart does not count after it")
   func probeAcrossRestart() throws {
     let workspace = try Workspace(
@@ -105,7 +116,7 @@ struct InvariantTests {
       ("cluster.server.values.term='in term=(\\d+)'", "The nearest were “node became"),
       ("cluster.server.values.role='became (follower)'", "no node reported the role 'leader'"),
       ("expect=[agree: {value: checksum, for_each: term}]", "no single line"),
-      ("expect=[catch_up: {value: comit}]", "no node reported the value 'comit'"),
+      ("expect=[eventually: {converges: comit, within: 30s}]", "no node reported the value 'comit'"),
       ("expect=[monotonic: {value: role}]", "expected a number"),
     ])
   func inconclusive(setting: String, message: String) throws {
@@ -118,7 +129,7 @@ struct InvariantTests {
     let workspace = try workspace(
       "faults: [{when: {value: position, is: 2, nodes: n3}, for: 10ms, crash: event_node}]")
     let source = "cluster.server.values.position={command: cat status, match: 'position (\\d+)', every: 100ms}"
-    let settings = (source, "expect=[catch_up: {value: position}]", "duration=3s")
+    let settings = (source, "expect=[eventually: {converges: position, within: 30s}]", "duration=3s")
     #expect(try workspace.run(settings.0, settings.1, settings.2).status == 0)
     #expect(try workspace.log("n3").count { $0.contains("became") } == 2)
     let lagging = try workspace.run(settings.0, settings.1, settings.2, "cluster.server.environment.BUG=lags")

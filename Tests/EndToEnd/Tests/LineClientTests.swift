@@ -39,13 +39,12 @@ struct LineClientTests {
       run.result.status == 69 && run.result.errors.contains("other.py does not exist"), "\(run.result.errors)")
   }
 
-  @Test("One process handles all workload operations, and a new process runs the verification")
+  @Test("One process handles all operations")
   func staysAlive() throws {
     let run = try Self.run(
       #"store.get("seen") or print("first operation"); store["seen"] = True"#, "expect=[safety]")
-    // The last two operations are the probe and the final read.
     #expect(run.result.status == 0 && run.result.text.contains("52 invoked · 52 ok"), "\(run.result.text)")
-    #expect(run.files["output.log"]?.ranges(of: "first operation").count == 2)
+    #expect(run.files["output.log"]?.ranges(of: "first operation").count == 1)
   }
 
   @Test(
@@ -77,7 +76,10 @@ struct LineClientTests {
       (
         #"outcome = {"type": "violation", "error": "too old"}"#, "client-assertion violated", "c1 reported: too old"
       ),
-      (#"outcome["value"] = "39xx""#, "replies-are-valid violated", "found '39xx'; expected an integer"),
+      (
+        #"outcome["value"] = "39xx" if time.monotonic() % 100 > 4 else outcome.get("value")"#,
+        "replies-are-valid violated", "found '39xx'; expected an integer"
+      ),
     ])
   func violations(handler: String, invariant: String, words: String) throws {
     let run = try Self.run(handler)

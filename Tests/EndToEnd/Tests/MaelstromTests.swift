@@ -68,7 +68,7 @@ struct MaelstromTests {
   func topologies(name: String, neighbors: String, hops: Int) throws {
     let result = try Self.run(
       "plain", "broadcast", nodes: 5, options: ["--log", "--log-kind", "process"], "workload.topology=\(name)",
-      "expect=[{measure: spread_time, at_most: 50ms}, converges: {within: 50ms}]")
+      "expect=[{measure: spread_time, at_most: 50ms}, eventually: {converges: state, within: 50ms}]")
     #expect(result.status == 0)
     #expect(result.text.contains("n0 writes: \(neighbors)"))
     #expect(result.text.contains("spread_time max \(hops).00 ms"), "\(result.text.suffix(900))")
@@ -95,7 +95,7 @@ struct MaelstromTests {
     arguments: [
       ("refuses-topology", "broadcast", Int32(1), "expected the type `topology_ok`"),
       ("ignores-topology", "broadcast", 1, "n0 did not respond to `topology`"),
-      ("refuses-reads", "broadcast", 2, "never responded to the reads"),
+      ("refuses-reads", "broadcast", 2, "no `read` on n1 succeeded"),
       ("storms", "broadcast", 1, "of type `tell`"),
       ("storms-service", "echo", 1, "of type `write`"),
       ("loops", "echo", 1, "messages of type `write` in reaction"),

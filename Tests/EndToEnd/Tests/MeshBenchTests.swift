@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Mesh environment and evaluation")
 struct MeshBenchTests {
-  private static let heals = "expect=[safety, {heals: {kinds: [crash], within: 30s}}]"
+  private static let heals = "expect=[safety, {recovers: {during: [crash], within: 30s}}]"
   private static let crash = "faults=[{at: 10s, for: 45s, crash: n6}]"
 
   // MARK: Evaluation
@@ -58,7 +58,7 @@ struct MeshBenchTests {
   }
 
   @Test(
-    "`heals` does not pass if a fault ends before the time limit or affects too few requests", .slow,
+    "`recovers.during` does not pass if a fault ends before the time limit or affects too few requests", .slow,
     arguments: [("faults=[{at: 10s, for: 5s, crash: n6}]", "120/s", "0%"), (crash, "5/s", "20%")])
   func unproven(faults: String, rate: String, loss: String) throws {
     let run = try MeshRun(faults, Self.heals, ".requests=\(rate)", "network.loss=\(loss)", ".healing.policy=none")

@@ -46,7 +46,7 @@ struct PolicyTests {
     let faults = "{at: 10s, for: 45s, load: {nodes: n4, cpu: 95%, of: host}}, {at: 24s, for: 1s, pause: n6}"
     let result = try run(
       body, "replaces: loop", "faults=[\(faults)]",
-      options: ["--set", "expect=[heals: {kinds: load, within: 10s}]"]
+      options: ["--set", "expect=[recovers: {during: load, within: 10s}]"]
     ).result
     #expect(result.status == (time == 30 ? 1 : 0), "\(result.text)")
   }

@@ -18,6 +18,9 @@ struct ResultsTests {
       #expect(median["change"] as? String == "worse" && median["pairs"] as? Int == 20)
       #expect(try Tool.run(["compare", "\(directory)/a", "\(directory)/a"] + gate).status == 0)
       #expect(try Tool.run(["compare", "\(directory)/b", "\(directory)/a"] + gate).status == 0)
+      try Tool.run(sweep + ["--out", "\(directory)/blind", "--set", "expect=[{available: {grace: 1h}}]"])
+      #expect(
+        try Tool.run(["compare", "\(directory)/a", "\(directory)/blind", "--threshold", "failures=+0"]).status == 2)
       let table = try Tool.run("compare", "\(directory)/a", "\(directory)/b")
       #expect(table.status == 0 && table.output.contains("✗ client latency p50"))
     }

@@ -279,7 +279,7 @@ struct SecurityTests {
     ])
   func ownTestCommand(keys: String) throws {
     let result = try project(keys: keys).faultline(["run", "compose.yaml", "--", "printenv", "FROM_PROJECT"])
-    #expect(result.status == 1, "\(result.text)")
+    #expect(result.status == 2 && result.text.contains("the command ended with exit code 1"), "\(result.text)")
   }
 
   @Test("A virtual environment that is a symlink to the root directory does not grant it")

@@ -233,13 +233,13 @@ struct ServerTests {
   @Test(
     "A command's exit code and output determine the operation's outcome", .slow,
     arguments: [
-      ("command: 'true'", "5 ok"), ("command: 'false'", "5 unknown"), ("command: sleep 2", "5 unknown"),
+      ("command: 'true'", "4 ok"), ("command: 'false'", "5 unknown"), ("command: sleep 2", "5 unknown"),
       ("command: echo busy, ok: ^OK$", "5 unknown"), ("command: echo refused >&2, fail: refused", "5 failed"),
-      ("command: echo no key; exit 1, absent: no key", "5 ok"), ("command: echo v=7, ok: 'v=(.*)'", "read k0 = 7"),
+      ("command: echo no key; exit 1, absent: no key", "4 ok"), ("command: echo v=7, ok: 'v=(.*)'", "read k0 = 7"),
       ("command: echo v=7", "expected an integer or nothing"),
     ])
   func outcomes(command: String, expected: String) throws {
-    // The workload's three operations are followed by two more: a probe, then its retry or the final read.
+    // The workload's three operations are followed by the final read, which is retried once.
     let run = try ServerRun(
       "", "cluster.server.client={get: {\(command)}}", "expect=[linearizable]", "settle.within=1ms",
       "workload={type: commands, rate: 5/s, mix: {get: 100%}, keys: 1, only: [0, 1, 2]}")
@@ -278,8 +278,8 @@ struct ServerTests {
       #expect(try Tool.run("run", "right.yaml", "--artifacts", "none", in: directory).status == 0)
       try Tool.run("shrink", "wrong.yaml", "--for", "1h", "--out", "small.yaml", in: directory)
       let small = try Tool.run("run", "small.yaml", in: directory).output
-      // One write remains; the other operations belong to the verification.
-      #expect(small.contains("linearizability violated") && small.contains(" 8 invoked"), "\(small)")
+      #expect(small.contains("linearizability violated"), "\(small)")
+      #expect(try String(contentsOfFile: "\(directory)/small.yaml", encoding: .utf8).contains(/only: \[\d+\]/))
       let run = String(try #require(small.firstMatch(of: /results\/runs\/\S+/)).output)
       #expect(try Tool.run("replay", run, in: directory).status == 1)
       let report = try String(contentsOfFile: "\(directory)/\(run)/report.html", encoding: .utf8)

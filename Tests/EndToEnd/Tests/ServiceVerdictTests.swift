@@ -81,14 +81,14 @@ struct ServiceVerdictTests {
       before: Self.staysDown, host: "$(case ${key} in k[01]) echo n1;; *) echo n2;; esac)", "cluster.nodes=2",
       "faults.0.crash=n2")
     #expect(result.status == 1)
-    #expect(result.text.contains("the key k2"), "\(result.text)")
+    #expect(result.text.contains(/the key k[23]/), "\(result.text)")
   }
 
   @Test("A server that never serves makes the run inconclusive", .slow)
   func neverJoins() throws {
     let result = try Self.run(before: "test ${name} = n1 || exec sleep 999", "cluster.nodes=3", "faults.0.crash=n2")
     #expect(result.status == 2)
-    #expect(result.text.contains("is inconclusive: n2 and n3 served none of"), "\(result.text)")
+    #expect(result.text.contains(/is inconclusive: no operation on n[23] succeeded/), "\(result.text)")
     #expect(result.text.contains("Connection refused"))
   }
 
@@ -97,7 +97,7 @@ struct ServiceVerdictTests {
     let result = try Self.run(before: "test -e started || { touch started; sleep 9; }; sleep \(delay)")
     #expect(result.status == 2)
     #expect(
-      result.text.contains("was not serving") && result.text.contains("before the first fault"), "\(result.text)")
+      result.text.contains("succeeded before the first fault"), "\(result.text)")
   }
 
   @Test("A power loss after the last operation is checked only by final reads")
@@ -118,14 +118,14 @@ struct ServiceVerdictTests {
       seconds == 99 ? "expect=[recovers: {within: 2s}]" : "expect=[safety]")
     #expect(result.status == 1)
     #expect(
-      result.text.contains(seconds == 99 ? "while no fault was active" : "service-recovers"), "\(result.text)")
+      result.text.contains(seconds == 99 ? "recovers violated: 1 min" : "service-recovers"), "\(result.text)")
   }
 
   @Test("A key that is never served makes the run inconclusive", .slow)
   func unassignedKey() throws {
     let result = try Self.run(host: "$(case ${key} in k3) echo 127.0.0.1;; *) echo n1;; esac)")
     #expect(result.status == 2)
-    #expect(result.text.contains("on key k3 failed"), "\(result.text)")
+    #expect(result.text.contains("of the key k3 succeeded"), "\(result.text)")
   }
 
   @Test("`recovery_time` covers a key that stays unserved", .slow)
@@ -184,13 +184,13 @@ struct ReportedServiceTests {
     arguments: [
       (
         "[write(['ok', 'fail'][n % 2], 1, process=n % 2) for n in range(6)]",
-        "process 1 of c1 had no success in 3 operations"
+        "no operation of process 1 of c1 succeeded in 3 attempts"
       ),
       (
         "[write(['ok', 'fail'][n % 2], 1, server='n%d' % (n % 2)) for n in range(6)]",
-        "n1 served none of 3 operations"
+        "no operation on n1 succeeded in 3 attempts"
       ),
-      ("write('info', 1)", "no operation succeeded; the last error was: refused"),
+      ("write('info', 1)", "no `put` succeeded in 1 attempt; the last error was: refused"),
       ("pass", "no client began an operation"),
     ])
   func unserved(steps: String, words: String) throws {
@@ -228,7 +228,7 @@ struct ReportedServiceTests {
     "A fault that the clients could not have seen is not checked", .slow,
     arguments: [
       ("write('ok', 9); write('ok', 0)", "{measure: unavailability, at_most: 1s}", "clients paused for 3.00 s"),
-      ("write('ok', 4); write('fail', 0)", "safety", "c1 stopped after a failure at 4"),
+      ("write('ok', 4); write('fail', 0)", "safety", "none of the operations succeeded after it"),
       ("write('ok', 9); write('ok', 1); read('ok', 0)", "linearizable", "were not read back after it"),
     ])
   func unseen(steps: String, expectation: String, words: String) throws {

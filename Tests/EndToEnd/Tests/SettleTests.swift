@@ -40,7 +40,7 @@ struct SettleTests {
   @Test("A run waits minutes for a slow recovery, unless the scenario sets a lower limit", .slow)
   func slowRecovery() throws {
     let workspace = try Workspace(Self.cluster(onRestart: "sleep 200"), Self.workload, Self.crash)
-    expect(try workspace.run("expect=[linearizable]"), exits: 0, saying: "settled in 3 min", "4 final reads")
+    expect(try workspace.run("expect=[linearizable]"), exits: 0, saying: "recovered in 3 min", "2 final reads")
     #expect(try workspace.file("summary.json").contains("“crash” at 2"))
     expect(try workspace.run("settle.within=1m"), exits: 1, saying: "service-recovers violated")
   }
@@ -100,8 +100,8 @@ struct SettleTests {
         """, "faults: [{at: 2s, for: 1s, crash: db}]")
     }
     let hung = try makeWorkspace("redis-cli -h db blpop nothing 5 || sleep 9999")
-    expect(try hung.run(), exits: 1, saying: "job-finishes", "Without faults, it finishes")
-    expect(try hung.run("settle.skip=job-finishes"), exits: 0)
+    expect(try hung.run(), exits: 1, saying: "service-recovers", "Without faults, it finishes")
+    expect(try hung.run("settle.skip=service-recovers"), exits: 0)
     expect(try makeWorkspace("redis-cli -h db blpop nothing 5 || sleep 60").run(), exits: 0)
     expect(try makeWorkspace("sleep 9999").run(), exits: 0)
   }
@@ -110,7 +110,7 @@ struct SettleTests {
     "A node that only seems to recover is a violation", .slow,
     arguments: [
       ("on_exit: restart, command: 'test -e pid && exit 0; touch pid; sleep 9999'", "no-crash-loop"),
-      ("on_exit: restart, command: 'test -e lock && sleep 9999; touch lock; sleep 2; rm lock'", "job-finishes"),
+      ("on_exit: restart, command: 'test -e lock && sleep 9999; touch lock; sleep 2; rm lock'", "it finishes"),
       ("command: 'test -e old && sleep 3 && exit 1; touch old; sleep 9999'", "process-runs"),
       ("command: 'redis-server & test -e old && sleep 3 && kill $!; touch old; sleep 9999'", "did not listen"),
     ])
@@ -137,21 +137,32 @@ struct SettleTests {
     expect(try workspace.run("expect=[linearizable]"), exits: 1, saying: message)
   }
 
-  @Test("A final read must observe the write that completed immediately before it")
-  func lastWrite() throws {
-    let client = """
-      import json, socket, sys
-      stream = socket.create_connection(("n1", 6379)).makefile("rw")
-      for operation in map(json.loads, sys.stdin):
-          amount = 0 if "probe" in operation else operation.get("value") or 0
-          print("incrby counter", amount, file=stream, flush=True)
-          print(json.dumps({"type": "ok", "value": int(stream.readline()[1:])}), flush=True)
-      """
+  /// Redis fails one request in ten once the key `broken` exists, and forgets that key after a second without requests.
+  private static let flaky = """
+    {put: {fail: busy, command: "redis-cli -e -h n1 eval \\"if redis.call('expire', 'broken', 1) == 1 and
+    redis.call('incr', 'n') % 10 == 0 then return redis.error_reply('busy') end\\" 0"}}
+    """
+
+  @Test("Errors that a pause would cure are a violation, however many requests succeed between them", .slow)
+  func lastingErrors() throws {
     let workspace = try Workspace(
-      Self.cluster(client: "{command: python3 -S /scenario/client.py}"), "settle: {within: 1s}",
-      "workload: {type: g-counter, clients: 1, think: 100ms, stop: 1s}", Self.crash, files: ["client.py": client])
-    expect(try workspace.run(), exits: 1)
-    expect(try workspace.run("faults=[]"), exits: 0)
+      Self.cluster(client: Self.flaky), "workload: {type: register, clients: 1, mix: {put: 100%}, think: 100ms}",
+      "faults: [{at: 2s, run: {nodes: n1, command: redis-cli set broken 1 ex 1}}]", "settle: {within: 10s}")
+    let result = try workspace.run("duration=3s")
+    expect(result, exits: 1, saying: "attempts failed, after 10.0 s without a fault")
+    #expect(result.text.contains(/time 1[34]\.\d s virtual/), "the deadline is the only one")
+    expect(try workspace.run("duration=3s", "faults.0.run.command=redis-cli set broken 1 px 1"), exits: 0)
+  }
+
+  @Test("A fast workload slows down while it only waits for time to pass, and still finds a late failure")
+  func waiting() throws {
+    let workspace = try Workspace(
+      Self.cluster(client: "{builtin: redis}"), "workload: {type: register, clients: 1, think: 2ms}",
+      "faults: [{at: 200ms, for: 10ms, crash: n1}]", "settle: {within: 6s}")
+    let healthy = try workspace.run("duration=400ms")
+    #expect(healthy.status == 0 && healthy.text.contains(/operations \d{3} invoked/), "\(healthy.text)")
+    let late = "cluster.server.command=test -e started && (sleep 3; redis-cli client pause 99999) & touch started; "
+    expect(try workspace.run("duration=400ms", late + Self.redis), exits: 1, saying: "service-recovers")
   }
 
   @Test("A job that may be hung does not pass if the baseline run fails")
@@ -237,7 +248,7 @@ struct SettleTests {
       Self.cluster(client: "{test: {command: redis-cli -h n1 blpop nothing 2}}"),
       "workload: {type: test, think: 100ms, timeout: 12s}", "faults: [{at: 7s, for: 1s, power: n1}]")
     expect(
-      try workspace.run(), exits: 1, saying: "test-ends",
+      try workspace.run(), exits: 1, saying: "hung until its timeout",
       "c1 has a connection to n1:6379 that the peer no longer has")
   }
 
@@ -262,10 +273,18 @@ struct SettleTests {
     expect(result, exits: 1, saying: "eventually violated", "Not checked", "`messages_sent`")
   }
 
+  @Test("A hunt in which nothing uses the servers is inconclusive, unless the scenario opts out")
+  func idleHunt() throws {
+    let workspace = try Workspace("nodes: 1, server: {command: sleep 999}")
+    expect(try workspace.faultline("hunt", "run.yaml", "--runs=2"), exits: 2, saying: "Nothing used the servers")
+    expect(try workspace.faultline("hunt", "run.yaml", "--runs=2", "--set=settle.skip=service-recovers"), exits: 0)
+  }
+
   @Test("A hunt without any failover is inconclusive, unless the scenario opts out", .slow)
   func failover() throws {
     let workspace = try Workspace(
-      "nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}}")
+      "nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}, health: {command: 'true'}}"
+    )
     expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3"), exits: 2, saying: "no failover was tested")
     expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--no-report"), exits: 2)
     expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--set", "settle.skip=failover"), exits: 0)

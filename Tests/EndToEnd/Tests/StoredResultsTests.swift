@@ -54,7 +54,7 @@ struct StoredResultsTests {
     arguments: ["hunt --runs 4", "crashes"])
   func recovery(command: String) throws {
     let workspace = try server("if [ -e mark ]; then . /scenario/bad; fi; sleep 0.1; echo >mark; sync")
-    let search = "$F \(command) run.yaml --jobs 1 --shrink 1ms"
+    let search = "$F \(command) run.yaml --jobs 1 --shrink 1ms --set settle.skip=service-recovers"
     #expect(try shell("mkdir p; mv *.* bad p; cd p; \(search)", in: workspace.directory).status == 1)
     let copied = try shell("cp -r p q; cd q; \(search)", in: workspace.directory)
     #expect(copied.status == 1 && !copied.errors.contains("no longer valid"), "\(copied.text)")

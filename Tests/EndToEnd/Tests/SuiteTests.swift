@@ -22,8 +22,12 @@ struct SuiteTests {
   @Test("Each fault does what its documentation says, and the run is deterministic", .slow)
   func faults() throws {
     let tests = try String(contentsOfFile: "\(Self.suites)/test_faults.py", encoding: .utf8)
-    let result = try run(Self.pytest, options: ["--twice"], files: ["test_faults.py": tests])
-    #expect(result.status == 0 && result.text.contains("28 passed"), "\(result.text)")
+    let files = ["test_faults.py": tests]
+    let result = try run(Self.pytest + ["-k", "not invalid"], options: ["--twice"], files: files)
+    #expect(result.status == 0 && result.text.contains("22 passed"), "\(result.text)")
+    // A test that ignores the error would run without its fault.
+    let rejected = try run(Self.pytest + ["-k", "invalid"], files: files)
+    #expect(rejected.status == 2 && rejected.text.contains("6 passed"), "\(rejected.text)")
   }
 
   @Test("The example passes, and finds the duplicate of an API that retries blindly", .slow)
@@ -124,11 +128,23 @@ struct SuiteTests {
       ("faults test a false; kill -SEGV $$", 1, "signal 11"),
       ("faults test a sh -c 'echo got 200; false'", 1, "a: got 200"),
       ("echo '=== RUN TestA'; echo '...--- PASS: TestA (0s)'", 0, "TestA passed"),
-      ("faults start '{slow: {nodes: c1, each: 1h}}'", 1, "host of the tests"),
+      ("faults start '{slow: {nodes: c1, each: 1h}}'", 2, "host of the tests"),
+      ("faults start '{crash: ecko}'; true", 2, "a fault of the tests was rejected"),
+      ("echo Ran 2 tests; echo 'OK (skipped=2)'", 2, "no test ran"), ("pytest-3 missing.py", 2, "it never worked"),
     ] as [(String, Int32, String)])
   func scripts(script: String, status: Int32, message: String) throws {
     let result = try run(["sh", "-c", script])
     #expect(result.status == status && result.text.contains(message), "\(result.text)")
+  }
+
+  @Test("A toxic is a fault from which the nodes must recover")
+  func toxic() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: python3 -m http.server 80, health: {command: test ! -e broken}}",
+      "settle: {within: 10s}")
+    let reset = "python3 -c 'import urllib.request as r; r.urlopen(\"http://localhost:8474/reset\", b\"\")'"
+    let result = try workspace.faultline("run", "run.yaml", "--", "sh", "-c", reset)
+    #expect(result.status == 0 && result.text.contains(/served \d+ attempts/), "\(result.text)")
   }
 
   @Test("A server that does not recover fails the run, also after a request to Toxiproxy")
@@ -144,7 +160,7 @@ struct SuiteTests {
 
   @Test("Tests with the same name in different files are different findings", .slow)
   func sameName() throws {
-    let failing = "def test_a(): assert False"
+    let failing = "def test_a(faults):\n  with faults.crash('n1'): assert False"
     let suite = "client: {suite: {command: pytest-3}}"
     let workspace = try Workspace(
       "nodes: 1, server: {command: sleep 9999, \(suite)}", "workload: {type: suite}",

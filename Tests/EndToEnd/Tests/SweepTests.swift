@@ -220,7 +220,7 @@ struct SweepTests {
         "--for",
         "1500ms")
       let runs = try Tool.object(short.output)["runs"] as? Int ?? 0
-      #expect(short.status == 0 && runs > 0 && runs < 200_000)
+      #expect(short.status == 2 && runs > 0 && runs < 200_000)
       #expect(short.errors.contains("The time limit is reached"))
     }
   }

@@ -83,7 +83,8 @@ struct TemplateTests {
   @Test("A template that cannot start or tests nothing reports the reason", .slow)
   func mistakes() throws {
     #expect(
-      try project(["anytime_a": "true", "parallel_driver_a": "sleep 999"]).run().text.contains("test-ends violated")
+      try project(["anytime_a": "true", "parallel_driver_a": "sleep 999"]).run().text.contains(
+        "was still running after")
     )
     let silent = try project(["anytime_a": "true"], setup: "").run()
     #expect(silent.status == 2 && silent.output.contains("antithesis_setup"), "\(silent.text)")

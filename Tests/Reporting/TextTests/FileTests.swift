@@ -108,6 +108,8 @@ struct FileTests {
     summary.incidents = [.init(node: "n1", atNS: 5, cause: "link_loss", subject: "n2", isTrue: true)]
     summary.incidents[0].actions = [.init(atNS: 6, remediation: "reroute", subject: "n2")]
     summary.replay = "./faultline run a.yaml --seed 17"
+    // A summary has the ID of its failure instead.
+    for index in summary.expectations.indices { summary.expectations[index].symptom = nil }
     let read = try RunSummary(json: summary.summaryJSON())
     #expect(read.summaryJSON() == summary.summaryJSON())
     #expect(read.expectations == summary.expectations && read.measures == summary.measures)

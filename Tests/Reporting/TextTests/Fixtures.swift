@@ -49,9 +49,9 @@ enum Fixture {
     summary.operations.fail = 22
     summary.operations.info = 100
     summary.expectations = [
-      .init(name: "safety", outcome: .passed, detail: "no invariant was violated in 241,120 events"),
-      .init(name: "recovers within 2s", outcome: .passed, detail: "1.24 s after the last heal"),
-      .init(name: "leader_changes at most 3", outcome: .passed, detail: "2"),
+      .init("safety", .held("no invariant was violated in 241,120 events", Evidence(.nodes, at: [.zero]))),
+      .init("recovers within 2s", .held("1.24 s after the last heal", Evidence(.nodes, at: [.zero]))),
+      .init("leader_changes at most 3", .held("2", Evidence(.nodes, at: [.zero]))),
     ]
     var nemesis = FaultRecord(id: 4, name: "pause random every 3s..6s", timed: false)
     nemesis.occurrences = [21, 26].map {
@@ -89,9 +89,9 @@ enum Fixture {
     var summary = summary(seed: seed)
     summary.verdict = .violation
     summary.expectations[0] = .init(
-      name: "safety", outcome: .violated, detail: "election-safety at 12.437 s on n3")
+      "safety", .violated("election-safety at 12.437 s on n3"))
     summary.expectations[1] = .init(
-      name: "recovers within 2s", outcome: .inconclusive, detail: "nothing was invoked after the last heal")
+      inconclusive: "recovers within 2s", "nothing was invoked after the last heal")
     summary.violations = [
       .init(
         invariant: "election-safety", atNS: 12_437_000_000, node: "n3",

@@ -107,9 +107,9 @@ struct TerminalTests {
 
     var missed = Fixture.summary()
     missed.verdict = .violation
-    missed.expectations[1].outcome = .violated
+    missed.expectations[1] = Finding(missed.expectations[1].name, .violated(missed.expectations[1].detail))
     missed.expectations[1].detail = "2.40 s after the last heal."
-    missed.expectations[2].outcome = .violated
+    missed.expectations[2] = Finding(missed.expectations[2].name, .violated(missed.expectations[2].detail))
     #expect(missed.sentence == "failed: recovers within 2s violated: 2.40 s after the last heal (and 1 more)")
 
     var idle = Fixture.summary()

@@ -26,4 +26,4 @@ faults:
       - {restart: random}
 expect:
   - safety
-  - converges: {within: 10s}
+  - eventually: {converges: state, within: 10s}

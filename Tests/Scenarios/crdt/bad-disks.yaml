@@ -25,4 +25,4 @@ faults:
       - {power: random, for: 400ms}
 expect:
   - safety
-  - converges: {within: 10s}
+  - eventually: {converges: state, within: 10s}

@@ -19,4 +19,4 @@ faults:
   - {at: 12s, for: 5s, clock: {nodes: n5, freeze: true}}
 expect:
   - safety
-  - converges: {within: 4s}
+  - eventually: {converges: state, within: 4s}

@@ -28,4 +28,4 @@ faults:
       - {disk: {nodes: some, sync: 100ms..400ms}, for: 1s}
 expect:
   - safety
-  - converges: {within: 10s}
+  - eventually: {converges: state, within: 10s}

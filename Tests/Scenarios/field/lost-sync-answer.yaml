@@ -11,4 +11,4 @@ faults:
   - {at: 20s, for: 5s, link: {from: server, to: client, drop: 100%}}
 expect:
   - safety
-  - converges: {within: 3s}
+  - eventually: {converges: state, within: 3s}

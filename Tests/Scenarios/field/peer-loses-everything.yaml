@@ -10,5 +10,5 @@ faults:
   - {at: 40s, for: 1s, wipe: n2}
 expect:
   - safety
-  - converges: {within: 5s}
+  - eventually: {converges: state, within: 5s}
   - {measure: lost_changes, at_most: 0}

@@ -14,5 +14,5 @@ faults:
   - {at: 60s, for: 40s, partition: {isolate: n5}}
 expect:
   - safety
-  - converges: {within: 75s}
+  - eventually: {converges: state, within: 75s}
   - {measure: false_deaths, at_least: 1}

@@ -8,4 +8,4 @@ cluster:
 workload: {type: broadcast, clients: 5, rate: 10/s, stop: 20s}
 faults:
   - {every: 6s, between: [2s, 15s], one_of: [{partition: halves, for: 3s}]}
-expect: [safety, converges: {within: 5s}]
+expect: [safety, eventually: {converges: state, within: 5s}]

@@ -10,7 +10,7 @@ network:
   latency: 100ms
 expect:
   - safety
-  - converges: {within: 5s}
+  - eventually: {converges: state, within: 5s}
   - {measure: messages_per_operation, at_most: 20}
   - {measure: spread_time.p50, at_most: 1s}
   - {measure: spread_time.max, at_most: 2s}

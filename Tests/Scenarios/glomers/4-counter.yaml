@@ -6,4 +6,4 @@ cluster:
   nodes: 3
   program: {command: [python3, node.py, g-counter]}
 workload: {type: g-counter, clients: 3, rate: 100/s, stop: 20s}
-expect: [safety, converges: {within: 5s}]
+expect: [safety, eventually: {converges: state, within: 5s}]

@@ -6,4 +6,4 @@ cluster:
   nodes: 2
   program: {command: [python3, node.py, kafka]}
 workload: {type: kafka, keys: 4, clients: 4, rate: 50/s, stop: 20s}
-expect: [safety, converges: {within: 5s}]
+expect: [safety, eventually: {converges: state, within: 5s}]

@@ -43,4 +43,4 @@ faults:
   - {at: 17m, entry: {nodes: n5, ttl: 6m}}
 expect:
   - safety
-  - converges: {within: 10m}
+  - eventually: {converges: state, within: 10m}

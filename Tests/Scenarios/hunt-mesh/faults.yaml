@@ -37,6 +37,6 @@ expect:
   - safety
   # After a heal, a node can still have a suspicion that no other node received. With 12 nodes, it times out after 3
   # × ⌈log₂ 13⌉ = 12 one-second periods. The resulting death notice is refuted within a few more.
-  - converges: {within: 20s}
+  - eventually: {converges: state, within: 20s}
   - recovers: {within: 5s}
   - {measure: availability, at_least: 30%}

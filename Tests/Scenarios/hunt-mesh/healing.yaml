@@ -30,7 +30,7 @@ faults:
       - {partition: {isolate: random}, for: 12s}
 expect:
   - safety
-  - converges: {within: 30s}
+  - eventually: {converges: state, within: 30s}
   - recovers: {within: 10s}
   - {measure: incidents_open, at_most: 0}
   - {measure: stale_experience, at_most: 0}

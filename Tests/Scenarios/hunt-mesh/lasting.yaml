@@ -22,8 +22,8 @@ faults:
   - {at: 570s, for: 150s, pause: random}
 expect:
   - safety
-  - heals: {kinds: [crash, pause, load, link], within: 60s}
-  - converges: {within: 30s}
+  - recovers: {during: [crash, pause, load, link], within: 60s}
+  - eventually: {converges: state, within: 30s}
   - recovers: {within: 10s}
   - {measure: incidents_open, at_most: 0}
   - {measure: stale_experience, at_most: 0}

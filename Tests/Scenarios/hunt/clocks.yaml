@@ -55,5 +55,5 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 2s}
-  - converges: {within: 3s}
+  - eventually: {converges: state, within: 3s}
   - {measure: operations_ok, at_least: 500}

@@ -58,5 +58,5 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 10s}
-  - converges: {within: 8s}
+  - eventually: {converges: state, within: 8s}
   - {measure: operations_ok, at_least: 300}

@@ -60,5 +60,5 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 3s}
-  - converges: {within: 5s}
+  - eventually: {converges: state, within: 5s}
   - {measure: operations_ok, at_least: 300}

@@ -47,4 +47,4 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 2s}
-  - converges: {within: 3s}
+  - eventually: {converges: state, within: 3s}

@@ -36,7 +36,7 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 500ms}
-  - converges: {within: 2s}
+  - eventually: {converges: state, within: 2s}
   - {measure: leadership_transfers, at_least: 5}
   - {measure: membership_changes_open, at_most: 0}
   - {measure: unavailability, at_most: 1s}

@@ -63,6 +63,6 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 5s}
-  - converges: {within: 8s}
+  - eventually: {converges: state, within: 8s}
   - {measure: membership_changes_open, at_most: 0}
   - sometimes: [membership_changed, leadership_transferred, election_won, leader_deposed, log_truncated, snapshot_installed]

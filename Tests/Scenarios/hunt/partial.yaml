@@ -49,5 +49,5 @@ expect:
   - committed_reads
   - {measure: lost_writes, at_most: 0}
   - recovers: {within: 1500ms}
-  - converges: {within: 3s}
+  - eventually: {converges: state, within: 3s}
   - {measure: unavailability, at_most: 2500ms}

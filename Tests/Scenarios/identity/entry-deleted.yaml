@@ -15,4 +15,4 @@ expect:
   - {measure: messages_refused, at_least: 150}
   - {measure: lockout_time, at_most: 31s}
   - {measure: svid_renewals, at_least: 40}
-  - converges: {within: 3m}
+  - eventually: {converges: state, within: 3m}

@@ -12,4 +12,4 @@ expect:
   - {measure: wrongly_accepted, at_most: 0}
   - {measure: peer_quarantines, at_least: 1}
   - {measure: lockout_time, at_most: 20s}
-  - converges: {within: 90s}
+  - eventually: {converges: state, within: 90s}

@@ -13,4 +13,4 @@ faults:
 expect:
   - safety
   - {measure: wrongly_refused, at_most: 0}
-  - converges: {within: 2m}
+  - eventually: {converges: state, within: 2m}

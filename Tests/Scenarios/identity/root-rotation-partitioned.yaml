@@ -15,4 +15,4 @@ expect:
   - {measure: reattestations, at_least: 1}
   - {measure: lockout_time, at_least: 5m}
   - {measure: lockout_time, at_most: 25m}
-  - converges: {within: 5m}
+  - eventually: {converges: state, within: 5m}

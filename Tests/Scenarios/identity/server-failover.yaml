@@ -21,4 +21,4 @@ expect:
   - safety
   - {measure: wrongly_refused, at_most: 0}
   - {measure: renewal_time, at_most: 1m}
-  - converges: {within: 2m}
+  - eventually: {converges: state, within: 2m}

@@ -14,4 +14,4 @@ expect:
   - safety
   - {measure: lockout_time, at_least: 30m}
   - {measure: lockout_time, at_most: 80m}
-  - converges: {within: 3m}
+  - eventually: {converges: state, within: 3m}

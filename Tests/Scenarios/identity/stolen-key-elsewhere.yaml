@@ -17,4 +17,4 @@ expect:
   - {measure: reattestations, at_least: 1}
   - {measure: exposure_time, at_most: 35s}
   - {measure: peer_quarantines, at_least: 5}
-  - converges: {within: 8m}
+  - eventually: {converges: state, within: 8m}

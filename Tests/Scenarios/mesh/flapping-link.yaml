@@ -14,7 +14,7 @@ faults:
   - {at: 5s, for: 30s, partition: {from: n1, to: n2}, flap: {up: 2s, down: 2s}}
 expect:
   - safety
-  - converges: {within: 20s}
+  - eventually: {converges: state, within: 20s}
   - recovers: {within: 2s}
   - {measure: false_deaths, at_most: 0}
   - {measure: availability, at_least: 95.5%}

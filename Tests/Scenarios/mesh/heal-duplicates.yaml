@@ -20,5 +20,5 @@ faults:
   - {at: 20s, for: 40s, load: {nodes: [n2, n5], cpu: 95%, of: host}}
 expect:
   - safety
-  - heals: {kinds: [load], within: 35s}
+  - recovers: {during: [load], within: 35s}
   - {measure: wrong_actions, at_most: 0}

@@ -21,6 +21,6 @@ faults:
   - {at: 20s, for: 60s, pause: n6}
 expect:
   - safety
-  - heals: {kinds: [pause], within: 40s}
+  - recovers: {during: [pause], within: 40s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -21,6 +21,6 @@ faults:
   - {at: 20s, crash: [n2, n6, n10, n14, n18, n22, n26, n30]}
 expect:
   - safety
-  - heals: {kinds: [crash], within: 60s}
+  - recovers: {during: [crash], within: 60s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: availability, at_least: 90%}

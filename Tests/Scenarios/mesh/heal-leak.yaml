@@ -21,6 +21,6 @@ faults:
   - {at: 20s, for: 60s, leak: {nodes: n6, rate: 10MB/s}}
 expect:
   - safety
-  - heals: {kinds: [leak], within: 50s}
+  - recovers: {during: [leak], within: 50s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -21,6 +21,6 @@ faults:
   - {at: 20s, for: 60s, link: {from: n6, to: n7, loss: 30%}}
 expect:
   - safety
-  - heals: {kinds: [link], within: 40s}
+  - recovers: {during: [link], within: 40s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -22,8 +22,8 @@ faults:
   - {at: 30s, for: 20s, load: {nodes: n1, cpu: 95%, of: host}}
 expect:
   - safety
-  - heals: {kinds: [partition], within: 50s}
-  - converges: {within: 30s}
+  - recovers: {during: [partition], within: 50s}
+  - eventually: {converges: state, within: 30s}
   - {measure: stale_experience, at_most: 0}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -22,9 +22,9 @@ faults:
   - {at: 25s, for: 60s, load: {nodes: n7, cpu: 95%, of: host}}
 expect:
   - safety
-  - converges: {within: 30s}
+  - eventually: {converges: state, within: 30s}
   - recovers: {within: 2s}
-  - heals: {kinds: [load], within: 55s}
+  - recovers: {during: [load], within: 55s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}
   - {measure: stale_experience, at_most: 0}

@@ -21,6 +21,6 @@ faults:
   - {at: 20s, for: 60s, load: {nodes: n6, cpu: 95%}}
 expect:
   - safety
-  - heals: {kinds: [load], within: 40s}
+  - recovers: {during: [load], within: 40s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: incidents_open, at_most: 0}

@@ -19,6 +19,6 @@ faults:
   - {at: 30s, for: 60s, crash: n7}
 expect:
   - safety
-  - heals: {kinds: [crash], within: 40s}
+  - recovers: {during: [crash], within: 40s}
   - {measure: wrong_actions, at_most: 0}
   - {measure: false_deaths, at_most: 0}

@@ -16,4 +16,4 @@ expect:
   - safety
   - {measure: detection_time, at_most: 20s}
   - {measure: false_deaths_of_healthy, at_most: 5}
-  - converges: {within: 35s}
+  - eventually: {converges: state, within: 35s}

@@ -15,7 +15,7 @@ faults:
   - {at: 10s, for: 15s, link: {from: n6, to: all, loss: 30%}}
 expect:
   - safety
-  - converges: {within: 20s}
+  - eventually: {converges: state, within: 20s}
   - recovers: {within: 2s}
   - {measure: availability, at_least: 70%}
   - {measure: false_deaths, at_most: 3}

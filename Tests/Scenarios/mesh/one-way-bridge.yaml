@@ -14,6 +14,6 @@ faults:
   - {at: 5s, for: 30s, partition: {from: n3, to: n4}}
 expect:
   - safety
-  - converges: {within: 40s}
+  - eventually: {converges: state, within: 40s}
   - recovers: {within: 2s}
   - {measure: operations_unknown, at_most: 40}

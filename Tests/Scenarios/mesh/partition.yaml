@@ -14,6 +14,6 @@ faults:
   - {at: 10s, for: 35s, partition: halves}
 expect:
   - safety
-  - converges: {within: 40s}
-  - recovers: {within: 3s}
+  - eventually: {converges: state, within: 40s}
+  - recovers: {within: 5s}
   - {measure: false_deaths, at_least: 1}

@@ -14,7 +14,7 @@ faults:
   - {at: 5s, for: 20s, link: {from: all, to: all, latency: 100ms..500ms}}
 expect:
   - safety
-  - converges: {within: 40s}
+  - eventually: {converges: state, within: 40s}
   - recovers: {within: 5s}
   - {measure: availability, at_least: 97%}
   - {measure: false_deaths, at_most: 3}

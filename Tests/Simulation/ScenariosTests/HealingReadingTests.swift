@@ -107,11 +107,11 @@ import Testing
     #expect(actions.map(\.kind) == ["load", "load", "leak"])
   }
 
-  @Test func `the heals expectation has kinds of faults and a time limit`() throws {
+  @Test func `recovery during faults has kinds of faults and a time limit`() throws {
     let expectations = try mesh(Texts.healing).scenario.expectations
-    #expect(expectations.prefix(2) == [.safety, .heals(kinds: ["load", "leak"], within: .seconds(20))])
-    let word = Texts.healing.replacing("kinds: [load, leak]", with: "kinds: load")
-    #expect(try mesh(word).scenario.expectations.contains(.heals(kinds: ["load"], within: .seconds(20))))
+    #expect(expectations.prefix(2) == [.safety, .recoversDuring(kinds: ["load", "leak"], within: .seconds(20))])
+    let word = Texts.healing.replacing("during: [load, leak]", with: "during: load")
+    #expect(try mesh(word).scenario.expectations.contains(.recoversDuring(kinds: ["load"], within: .seconds(20))))
   }
 
   @Test func `a removed node leaves the coordinator group, and an empty group disables healing`() throws {

@@ -286,54 +286,53 @@ extension HostileInput {
   static let heals: [HostileInput] = [
     .init(
       "healing of raft-kv",
-      expect("[{heals: {kinds: [crash], within: 2s}}]"),
-      "5:9: 'heals': the scenario has no fault of kind 'crash'"),
+      expect("[{recovers: {during: [crash], within: 2s}}]"),
+      "5:22: expect.recovers.during: only a mesh with 'requests' recovers during faults; found the program 'raft-kv'"
+    ),
     .init(
       "healing of a mesh without requests",
       "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, program: mesh}\n"
-        + "faults: [{at: 3s, for: 1s, crash: n1}]\nexpect: [{heals: {kinds: crash, within: 2s}}]\n",
-      "6:11: 'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found 'mesh'"),
+        + "faults: [{at: 3s, for: 1s, crash: n1}]\nexpect: [{recovers: {during: crash, within: 2s}}]\n",
+      "6:22: expect.recovers.during: only a mesh with 'requests' recovers during faults; found the program 'mesh'"),
     .init(
-      "healing as a word",
-      crashing("heals"),
-      "6:10: expect: found 'heals'; expected a map such as {heals: {kinds: [crash], within: 30s}}"),
+      "an eventual state without a condition", crashing("{eventually: {within: 2s}}"),
+      "6:23: expect.eventually has none of command or converges; expected one"),
     .init(
-      "healing of no kind",
-      crashing("{heals: {within: 2s}}"),
-      "6:18: expect.heals has no key 'kinds'; it is required"),
+      "a value that a mesh does not report", crashing("{eventually: {converges: applied, within: 2s}}"),
+      "6:35: expect.eventually.converges: found 'applied'; expected state"),
     .init(
       "healing of an empty list of kinds",
-      crashing("{heals: {kinds: [], within: 2s}}"),
-      "6:26: expect.heals.kinds: found an empty list; expected kinds of faults, such as [crash, load]"),
+      crashing("{recovers: {during: [], within: 2s}}"),
+      "6:30: expect.recovers.during: found an empty list; expected kinds of faults, such as [crash, load]"),
     .init(
       "healing of a kind that there is not",
-      crashing("{heals: {kinds: [crsh], within: 2s}}"),
-      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, procedure, forget, block, cut, lose_request, lose_response, dns, new_address, burst, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
+      crashing("{recovers: {during: [crsh], within: 2s}}"),
+      "6:31: expect.recovers.during: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, procedure, forget, block, cut, lose_request, lose_response, dns, new_address, burst, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
     ),
     .init(
       "healing of a kind twice",
-      crashing("{heals: {kinds: [crash, crash], within: 2s}}"),
-      "6:34: expect.heals.kinds: 'crash' appears twice; expected it once"),
+      crashing("{recovers: {during: [crash, crash], within: 2s}}"),
+      "6:38: expect.recovers.during: 'crash' appears twice; expected it once"),
     .init(
       "healing of a kind that no fault is of",
-      crashing("{heals: {kinds: [crash, pause], within: 2s}}"),
-      "6:9: 'heals': the scenario has no fault of kind 'pause'"),
+      crashing("{recovers: {during: [crash, pause], within: 2s}}"),
+      "6:9: 'recovers': the scenario has no fault of kind 'pause'"),
     .init(
       "healing without a time",
-      crashing("{heals: {kinds: [crash]}}"),
-      "6:18: expect.heals has no key 'within'; it is required"),
+      crashing("{recovers: {during: [crash]}}"),
+      "6:21: expect.recovers has no key 'within'; it is required"),
     .init(
       "healing in no time",
-      crashing("{heals: {kinds: crash, within: 0s}}"),
-      "6:41: expect.heals.within: found '0s'; expected a duration above 0"),
+      crashing("{recovers: {during: crash, within: 0s}}"),
+      "6:45: expect.recovers.within: found '0s'; expected a duration above 0"),
     .init(
       "healing with another key",
-      crashing("{heals: {kinds: crash, within: 2s, by: n1}}"),
-      "6:45: unknown key 'by' in expect.heals; expected kinds or within"),
+      crashing("{recovers: {during: crash, within: 2s, by: n1}}"),
+      "6:49: unknown key 'by' in expect.recovers; expected within, of or during"),
     .init(
       "healing twice",
-      crashing("{heals: {kinds: crash, within: 2s}}, {heals: {kinds: crash, within: 2s}}"),
-      "6:47: this expectation appears twice; expected it once"),
+      crashing("{recovers: {during: crash, within: 2s}}, {recovers: {during: crash, within: 2s}}"),
+      "6:51: this expectation appears twice; expected it once"),
     .init(
       "a measure of healing that is no count",
       crashing("{measure: false_alarms, at_most: 5s}"),

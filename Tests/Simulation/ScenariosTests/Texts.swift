@@ -152,7 +152,7 @@ enum Texts {
     cluster: {nodes: 100, program: gossip, gossip: {interval: 50ms, fanout: 3, rumors: 7}}
     network: {transport: datagram, latency: 1ms..20ms, loss: 10%}
     faults: [{at: 1s, for: 5s, partition: halves}, {at: 2s, for: 1s, crash: random}]
-    expect: [safety, converges: {within: 5s}, {measure: spread_time.p90, at_most: 8s}]
+    expect: [safety, eventually: {converges: state, within: 5s}, {measure: spread_time.p90, at_most: 8s}]
 
     """
 
@@ -207,7 +207,7 @@ enum Texts {
       - {every: 5s, between: 10s..20s, one_of: [{load: {nodes: some, cpu: 99%, of: process}, for: 1s}]}
     expect:
       - safety
-      - heals: {kinds: [load, leak], within: 20s}
+      - recovers: {during: [load, leak], within: 20s}
       - {measure: heal_rate, at_least: 95.5%}
       - {measure: heal_time.p90, at_most: 30s}
       - {measure: diagnosis_time, at_most: 10s}

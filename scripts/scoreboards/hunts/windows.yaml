@@ -10,4 +10,6 @@ cluster:
     setup: cc -pthread -o windows /scenario/windows.c
     command: exec ./windows $DEFECT $TWIN
     environment: {DEFECT: file, TWIN: ''}
+# The program checks itself, and exits if it finds a defect.
+settle: {skip: service-recovers}
 expect: [safety]

@@ -7,7 +7,7 @@ expect:
   - safety
   - eventually: {command: python3 -S /scenario/redis_cluster.py check, within: 30s}
   - monotonic: {value: epoch}
-  - catch_up: {value: epoch, within: 10s}
+  - eventually: {converges: epoch, within: 10s}
 hunt.vary:
   cluster.server.environment.NODE_TIMEOUT_MS: 500..2000
   cluster.server.environment.BACKLOG: [16kb, 1mb]

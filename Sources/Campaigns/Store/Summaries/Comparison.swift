@@ -97,19 +97,23 @@ package enum Comparison {
     var pairs = 0
     var newlyFailing = 0
     var newlyPassing = 0
+    var inconclusive = 0
+    var newlyInconclusive = 0
     var example: (seed: Int64, sentence: String, replay: String)?
     for row in try rows(pair.after) {
       guard let earlier = old[row.seed] else { continue }
       pairs += 1
+      if row.verdict == .inconclusive { inconclusive += 1 }
       if row.verdict.isFailure, !earlier.isFailure {
         newlyFailing += 1
         example = example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")
       }
-      if earlier.isFailure, !row.verdict.isFailure { newlyPassing += 1 }
+      if earlier.isFailure, row.verdict == .pass { newlyPassing += 1 }
+      if earlier != .inconclusive, row.verdict == .inconclusive { newlyInconclusive += 1 }
     }
     return SweepComparison.Verdicts(
       scenario: pair.scenario, settings: pair.settings, pairs: pairs, newlyFailing: newlyFailing,
-      newlyPassing: newlyPassing,
+      newlyPassing: newlyPassing, inconclusive: inconclusive, newlyInconclusive: newlyInconclusive,
       pValue: PairedTests.sign(newlyFailing, newlyPassing), example: example)
   }
 

@@ -139,7 +139,7 @@ package enum ComparisonJSON {
     JSONText.document { json in
       json.member("before", comparison.before)
       json.member("after", comparison.after)
-      json.member("holds", encoding: comparison.gates.allSatisfy(\.holds))
+      json.member("holds", encoding: comparison.gates.allSatisfy(\.holds) && comparison.inconclusiveReasons.isEmpty)
       json.member("gates", encoding: comparison.gates)
       json.member("verdicts", encoding: comparison.verdicts)
       json.member("differences", encoding: comparison.differences)

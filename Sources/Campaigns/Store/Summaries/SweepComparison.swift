@@ -50,6 +50,9 @@ package struct SweepComparison: Sendable {
     /// The number of seeds that fail only in the later sweep.
     package var newlyFailing: Int
     package var newlyPassing: Int
+    /// The number of seeds that are inconclusive in the later sweep, and of those that were not before.
+    var inconclusive = 0
+    var newlyInconclusive = 0
     /// The p-value of McNemar's exact test.
     package var pValue: Double
     /// The first newly failing seed, with a description of the failure and the command that reproduces it.
@@ -84,10 +87,33 @@ package struct SweepComparison: Sendable {
   package var verdicts: [Verdicts]
   package var differences: [Difference]
   package var gates: [Gate] = []
+  /// The reasons why thresholds that hold show nothing.
+  package var inconclusiveReasons: [String] = []
   /// Notes about grid points and seeds that only one of the two result sets has.
   package var notes: [String] = []
   /// Formats a p-value with up to four decimal places, such as `0.0312` or `< 0.0001`.
   package static func pValue(_ value: Double) -> String {
     value < 0.0001 ? "< 0.0001" : "\((value * 10_000).rounded() / 10_000)"
+  }
+}
+
+extension SweepComparison {
+  /// A few seeds turn inconclusive by chance after any change.
+  private static let maxNewlyInconclusiveShare = 0.1
+
+  /// Checks the thresholds, and whether the later sweep has the evidence that they need.
+  package mutating func apply(_ thresholds: [Threshold], to later: SweepSummary, path: String) throws(ResultError) {
+    for threshold in thresholds { gates += try threshold.gates(self, path: path) }
+    guard !thresholds.isEmpty else { return }
+    if !later.isComplete {
+      inconclusiveReasons.append("only \(later.runs) of \(later.requested) runs have results")
+    }
+    for point in verdicts {
+      let hasLostEvidence = Double(point.newlyInconclusive) > Self.maxNewlyInconclusiveShare * Double(point.pairs)
+      guard hasLostEvidence || point.inconclusive * 2 >= point.pairs else { continue }
+      inconclusiveReasons.append(
+        "\(point.inconclusive) of \(point.pairs) seeds of \(point.scenario) are inconclusive")
+    }
+    notes += inconclusiveReasons.map { "The thresholds are not checked: in \(path), \($0)" }
   }
 }

@@ -154,5 +154,5 @@ package struct SweepSummary: Hashable, Sendable {
   }
 
   /// The exit code for the worst verdict. From worst to best, the codes are 70, 3, 1, 2 and 0.
-  package var exitCode: Int32 { worst?.exitCode ?? 2 }
+  package var exitCode: Int32 { verdict.exitCode }
 }

@@ -1,38 +1,36 @@
+import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineTimeline
 
 /// Checks that clients are served whenever a majority of the intended members is up and connected.
+///
+/// The time of an outage is *owed* while such a majority certainly works, and *excused* while there certainly is
+/// none. The rest, such as the time of a slow disk, is unjudged, and never counts as a pass.
 struct AvailabilityCheck {
-  private typealias Operation = ClientMeasures.Operation
   /// A period in which the service is owed, and in which no fault begins or ends.
   private typealias Window = ArraySlice<GroupState>
 
-  /// Failed operations of one class, with no success between them.
-  private struct Outage {
-    let name: StaticText
-    let start: Instant
-    /// The time of the next success; nil if there was none in the window.
-    let end: Instant?
-    /// The failures in the order of their invocation; never empty.
-    let failures: [Operation]
-    let window: Window
-
-    /// An operation can time out long after the service has returned, so only its invocation proves an outage.
-    var provenLength: Nanoseconds { failures[failures.count - 1].invoked - start }
-    var length: Nanoseconds { (end ?? min(failures.map(\.ended).max() ?? start, window.times.upperBound)) - start }
-  }
+  /// The number of successes in a row that end a disruption. It lets a tenth of the operations fail.
+  private static let successesAfterDisruption = 20
+  /// Fewer failures may be lost messages.
+  private static let minSignificantFailures = 3
 
   private let clients: ClientMeasures
   private let plan: GroupPlan
+  private let states: [GroupState]
   private let windows: [Window]
+  private let clientHosts: [NodeID]
 
   init(_ clients: ClientMeasures, _ plan: GroupPlan, _ states: [GroupState]) {
     self.clients = clients
     self.plan = plan
+    self.states = states
     let nodes = clients.scenario.cluster.nodes.count
     let hosts = (0..<(clients.scenario.workload?.clients ?? 0)).map { NodeID(UInt32(nodes + $0)) }
+    clientHosts = hosts
     windows = states.stretches { state in
       !state.majority.isEmpty
         && (hosts.isEmpty || hosts.contains { state.health.reaches(state.contacts, from: $0) })
@@ -44,94 +42,84 @@ struct AvailabilityCheck {
   /// The total duration of the outages while the service was owed, including grace periods.
   var unavailability: Nanoseconds {
     // A request to a server that is down says nothing about the majority.
-    let relevant = clients.operations.filter { operation in
+    let relevant = clients.timeline.filter { operation in
       guard !operation.isServed, let window = windows.first(where: { $0.times.contains(operation.invoked) }) else {
         return true
       }
       return isOwed(operation, window.state(at: operation.invoked))
     }
-    return clients.outages(of: relevant).reduce(.zero) { total, outage in
+    return relevant.outages.reduce(.zero) { total, outage in
       windows.reduce(total) { $0 + $1.times.clamped(to: outage.start..<outage.end).length }
     }
   }
 
-  func finding(grace: Nanoseconds) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "available", outcome: outcome, detail: detail)
-    }
+  func result(grace: Nanoseconds) -> CheckResult {
     let limit = HumanFormat.duration(grace.count)
-    var outages: [Outage] = []
-    var served = 0
+    let tolerance = clients.tolerance
+    var served: [Instant] = []
     var checked = Nanoseconds.zero
     for window in windows {
-      let times = window.times.clamped(to: (clients.scenario.operationWindow?.lowerBound ?? .zero)..<Instant.never)
-      guard times.length > grace || times.upperBound == clients.end else { continue }
-      let operations = clients.operations.filter {
-        !$0.isLocal && $0.ended > times.lowerBound && $0.invoked < times.upperBound
+      let times = window.times.clamped(to: clients.timeline.workload.lowerBound..<Instant.never)
+      guard times.length > grace else { continue }
+      let owed = owedOperations(in: window, times, grace: grace)
+      let classes = owed.classes.map { ("\($0)", $1, Self.successesAfterDisruption) }
+      // One key may get too few of the operations for that, so it fails only without any success.
+      let keys = owed.attempts.grouped(by: .key).filter { $1.contains(where: \.hasFailed) }.map {
+        ($0.phrase([]), $1, 1)
       }
-      for name in clients.classes(of: operations) {
-        outages += self.outages(
-          of: operations.filter { $0.operationClass == name }, in: window, times, grace: grace)
+      for (name, operations, successes) in classes + keys {
+        let disruptions = Timeline(operations, workload: times).disruptions(
+          tolerating: tolerance, endingAfter: successes)
+        guard let late = disruptions.first(where: { $0.provenLength > grace && isSignificant($0, in: window) })
+        else { continue }
+        return .violated(
+          "\(describe(late, of: name, among: operations, in: window)); expected service within \(limit)")
       }
-      served += operations.count {
-        $0.isServed && $0.ended >= times.lowerBound + grace && $0.ended <= times.upperBound
-      }
-      checked = checked + max(.zero, times.length - grace)
+      served += owed.attempts.filter { $0.isServed && $0.ended >= times.lowerBound + grace }.map(\.ended)
+      checked = checked + times.length - grace
     }
-    if let outage = outages.first(where: { $0.provenLength > grace && isSignificant($0) }) {
-      return found(.violated, "\(describe(outage)); expected service within \(limit)")
-    }
-    for outage in outages where outage.end == nil {
-      if outage.length > grace, !hasRecovered(from: outage) || outage.provenLength > grace {
-        return found(
-          .inconclusive, "\(describe(outage)), but too few were invoked to tell an outage from lost requests")
-      }
-      if isSignificant(outage), !hasRecovered(from: outage) {
-        return found(.inconclusive, "\(describe(outage)), and the run ended before the grace period")
-      }
-    }
-    guard served > 0 else {
-      return found(
-        .inconclusive,
+    if let reason = unjudgedOutage(grace: grace) { return .inconclusive("not checked: \(reason)") }
+    guard !served.isEmpty else {
+      return .inconclusive(
         "not checked: no operation completed after a \(plan.quorumName) had been up and connected for \(limit)")
     }
-    return found(
-      .passed,
-      "no outage with a \(plan.quorumName) exceeded \(limit) (\(HumanFormat.count(UInt64(served), "operation")) "
-        + "in the \(HumanFormat.duration(checked.count)) after grace periods)")
+    return .held(
+      "no outage with a \(plan.quorumName) exceeded \(limit) (\(HumanFormat.count(UInt64(served.count), "operation")) "
+        + "in the \(HumanFormat.duration(checked.count)) after grace periods)", Evidence(.operations, at: served))
   }
 
-  /// Finds the outages of one class of operations, which must be in completion order.
-  private func outages(of operations: [Operation], in window: Window, _ times: Range<Instant>, grace: Nanoseconds)
-    -> [Outage]
-  {
-    let successes = operations.filter { $0.isServed && $0.ended <= times.upperBound }.map(\.ended)
-    let failures = operations.filter { operation in
-      let hasFailed = !operation.isServed && operation.outcome != nil && operation.ended <= times.upperBound
-      let hasHung = times.clamped(to: operation.invoked..<operation.ended).length > grace
-      return (hasFailed || hasHung) && isOwed(operation, window.state(at: operation.invoked))
+  // MARK: Owed time
+
+  /// Returns what the operations show about a window. One that hung in it for longer than `grace` has failed.
+  private func owedOperations(in window: Window, _ times: Range<Instant>, grace: Nanoseconds) -> Timeline {
+    let overlapping = clients.operations.filter {
+      !$0.isLocal && $0.ended > times.lowerBound && $0.invoked < times.upperBound
     }
-    let byNextSuccess = Dictionary(grouping: failures.sorted { $0.invoked < $1.invoked }) { failure in
-      successes.indices.partitioningIndex { successes[$0] > failure.invoked }
+    let operations = overlapping.compactMap { original -> Attempt? in
+      var operation = original
+      operation.invoked = max(original.invoked, times.lowerBound)
+      if times.clamped(to: original.invoked..<original.ended).length > grace {
+        operation.outcome = .info
+        operation.isRefused = false
+      } else if original.outcome == nil || original.ended > times.upperBound {
+        return nil
+      }
+      // The errors that the previous fault has caused do not count toward this window.
+      let isOwed = original.invoked >= times.lowerBound && isOwed(original, window.state(at: original.invoked))
+      return operation.isServed || isOwed ? operation : nil
     }
-    return byNextSuccess.sorted { $0.key < $1.key }.map { next, failures in
-      Outage(
-        name: failures[0].operationClass, start: max(times.lowerBound, failures[0].invoked),
-        end: next < successes.count ? successes[next] : nil, failures: failures, window: window)
-    }
+    return Timeline(operations, workload: times)
   }
 
-  private func client(of operation: Operation) -> NodeID {
-    NodeID(UInt32(clients.recording.history[operation.invocation].process))
+  private func server(of operation: Attempt) -> NodeID? {
+    operation.server.flatMap { clients.scenario.nodes(named: [$0]).first }
   }
 
   /// Returns whether the operation could reach the majority, directly or through a node such as a proxy.
-  private func isOwed(_ operation: Operation, _ state: GroupState) -> Bool {
-    let client = client(of: operation)
+  private func isOwed(_ operation: Attempt, _ state: GroupState) -> Bool {
+    let client = NodeID(UInt32(operation.client))
     guard state.health.reaches(state.contacts, from: client) else { return false }
-    guard let name = clients.field("server", of: operation),
-      let server = clients.scenario.nodes(named: [name]).first
-    else { return true }
+    guard let server = server(of: operation) else { return true }
     if plan.members.contains(server) || plan.spares.contains(server) {
       return state.majority.contains(server) && state.health.reaches(state.contacts, from: server)
     }
@@ -140,27 +128,94 @@ struct AvailabilityCheck {
 
   /// Returns whether there are too many failures to be explained by lost messages, or by clients that have yet to
   /// try each member that is down.
-  private func isSignificant(_ outage: Outage) -> Bool {
-    let failures = outage.failures.filter { $0.invoked >= outage.start }
-    guard failures.count >= ServiceAudit.minSignificantFailures else { return false }
-    if failures.allSatisfy({ clients.field("server", of: $0) != nil }) { return true }
-    let state = outage.window.state(at: outage.start)
+  private func isSignificant(_ disruption: Disruption, in window: Window) -> Bool {
+    let errors = disruption.errors
+    guard errors.count >= Self.minSignificantFailures else { return false }
+    if errors.allSatisfy({ $0.server != nil }) { return true }
+    let state = window.state(at: disruption.start)
     let missing = Set(state.members + plan.members).count - state.majority.count
-    return Dictionary(grouping: failures, by: client).values.contains { $0.count > missing + 1 }
+    return errors.grouped(by: .client).contains { $0.attempts.count > missing + 1 }
   }
 
-  private func hasRecovered(from outage: Outage) -> Bool {
-    clients.operations.reversed().contains {
-      $0.isServed && !$0.isLocal && $0.operationClass == outage.name && $0.ended > outage.start
+  private func describe(
+    _ disruption: Disruption, of name: String, among operations: [Attempt], in window: Window
+  )
+    -> String
+  {
+    let state = window.state(at: disruption.start)
+    let times = disruption.start..<min(disruption.lastError.ended, window.times.upperBound)
+    let count = operations.count { $0.invoked >= disruption.start && $0.invoked <= disruption.lastError.invoked }
+    let failures = disruption.errors.count
+    let what =
+      count > failures
+      ? "\(HumanFormat.share(UInt64(failures), of: UInt64(count))) of the \(name)s failed" : "no \(name) succeeded"
+    let error = disruption.lastError.error.map { ", last error: \($0)" } ?? ""
+    return
+      "\(what) \(times.text) (\(HumanFormat.count(UInt64(count), "attempt"))\(error)) with \(state.majority.count) of "
+      + "\(state.members.count) members up and connected (\(clients.scenario.list(state.majority)))"
+  }
+
+  // MARK: Unjudged time
+
+  /// Describes the first outage that lasted longer than `grace` without an excuse, or had not ended when the run did.
+  private func unjudgedOutage(grace: Nanoseconds) -> String? {
+    guard !states.isEmpty else { return nil }
+    let relevant = clients.timeline.filter { !$0.isLocal && ($0.isServed || !isExcused($0)) }
+    for outage in relevant.outages {
+      let times = outage.start..<(outage.end - outage.idleAfter)
+      guard times.length > grace || outage.isOpen else { continue }
+      if let reason = unexcused(times, beyond: grace) { return reason }
+      let failures = relevant.attempts.count { $0.hasFailed && $0.invoked >= outage.start }
+      if outage.isOpen, failures >= Self.minSignificantFailures, !isExcused(states[...].state(at: outage.end)) {
+        return "the outage \(times.text) had not ended when the clients stopped"
+      }
+    }
+    let disruptions = relevant.disruptions(
+      tolerating: clients.tolerance, endingAfter: Self.successesAfterDisruption)
+    return disruptions.lazy.compactMap { disruption -> String? in
+      let times = disruption.start..<disruption.lastError.invoked
+      guard times.length > grace else { return nil }
+      // The errors that an excused outage has caused say nothing about the time around it.
+      let attempts = relevant.attempts.filter {
+        times.contains($0.invoked) && !isExcused(states[...].state(at: $0.invoked))
+      }
+      let isMostlyDown = attempts.count(where: \.hasFailed) > attempts.count(where: \.isServed)
+      return isMostlyDown ? unexcused(times, beyond: grace) : nil
+    }.first
+  }
+
+  private func unexcused(_ outage: Range<Instant>, beyond grace: Nanoseconds) -> String? {
+    let excused = states.filter { $0.times.overlaps(outage) && isExcused($0) }
+    let time = excused.reduce(outage.length) { $0 - $1.times.clamped(to: outage).length }
+    guard time > grace else { return nil }
+    return "the outage \(outage.text) lasted \(HumanFormat.duration(time.count)) without a fault that rules out "
+      + "a \(plan.quorumName), but the faults or the few requests leave open whether one worked"
+  }
+
+  /// Whether a fault has certainly kept the request from its server, or that server from the members.
+  private func isExcused(_ operation: Attempt) -> Bool {
+    let state = states[...].state(at: operation.invoked)
+    let client = NodeID(UInt32(operation.client))
+    guard let server = server(of: operation) else { return false }
+    return !state.health.mayConnect(client, server)
+      || !possibleLeaders(in: state).contains { state.health.mayConnect(server, $0) }
+  }
+
+  /// Returns the members that no fault separates from a quorum.
+  private func possibleLeaders(in state: GroupState) -> [NodeID] {
+    state.members.filter { leader in
+      state.electorates.allSatisfy { plan.isQuorum($0.filter { state.health.mayConnect(leader, $0) }, of: $0) }
     }
   }
 
-  private func describe(_ outage: Outage) -> String {
-    let state = outage.window.state(at: outage.start)
-    let error = outage.failures.last.flatMap(clients.error).map { ", last error: \($0)" } ?? ""
-    return "no \(outage.name) succeeded \((outage.start..<outage.start + outage.length).text) "
-      + "(\(HumanFormat.count(UInt64(outage.failures.count), "attempt"))\(error)) with \(state.majority.count) of "
-      + "\(state.members.count) members up and connected (\(clients.scenario.list(state.majority)))"
+  /// Whether no client can reach a node that can reach a quorum.
+  private func isExcused(_ state: GroupState) -> Bool {
+    let leaders = possibleLeaders(in: state)
+    // Another node may forward the requests.
+    let nodes = clients.scenario.cluster.nodes.indices.map { NodeID(UInt32($0)) }
+    let contacts = nodes.filter { node in leaders.contains { state.health.mayConnect(node, $0) } }
+    guard !clientHosts.isEmpty else { return leaders.isEmpty }
+    return !clientHosts.contains { client in contacts.contains { state.health.mayConnect(client, $0) } }
   }
 }
 

@@ -7,6 +7,7 @@ struct ClusterHealth {
   private var ofHosts: [NodeID: Set<Impairment.Kind>] = [:]
   private var ofLinks: [Impairment] = []
   private(set) var crashLooping: Set<NodeID> = []
+  private(set) var lagging: Set<NodeID> = []
   /// Whether an operator runs a command, whose effect is unknown.
   private(set) var isUnderMaintenance = false
 
@@ -15,6 +16,7 @@ struct ClusterHealth {
     for impairment in impairments {
       switch impairment.target {
       case .host(let host) where impairment.kind == .crashLooping: crashLooping.insert(host)
+      case .host(let host) where impairment.kind == .lagging: lagging.insert(host)
       case .host(let host): ofHosts[host, default: []].insert(impairment.kind)
       case .links, .pair: ofLinks.append(impairment)
       case .cluster: isUnderMaintenance = true
@@ -37,6 +39,12 @@ struct ClusterHealth {
       && peers.allSatisfy { peer in
         peer == host || ofLinks.contains { $0.kind == .failed && $0.separates(host, peer) }
       }
+  }
+
+  /// Returns false if a fault certainly keeps two hosts from working together. A host can always reach itself.
+  func mayConnect(_ one: NodeID, _ other: NodeID) -> Bool {
+    [one, other].allSatisfy { ofHosts[$0]?.contains(.failed) != true }
+      && !ofLinks.contains { one != other && $0.kind == .failed && $0.separates(one, other) }
   }
 
   func isDegraded(among hosts: [NodeID]) -> Bool {
@@ -69,6 +77,8 @@ struct GroupState {
   let voters: [NodeID], size: Int
   /// The intended members. During a membership change, these are both the old and the new ones.
   let members: [NodeID]
+  /// The sets of which a majority is needed.
+  let electorates: [[NodeID]]
   /// The members that are up and connected, if they are a majority that must serve; otherwise empty.
   private(set) var majority: [NodeID] = []
   /// The nodes that a client must reach: the majority, and any other member that may be leading it.
@@ -80,6 +90,7 @@ struct GroupState {
     self.changes = changes
     voters = intended.voters
     size = intended.size
+    electorates = intended.electorates
     members = Set(intended.electorates.joined()).sorted()
     guard !health.isUnderMaintenance,
       let found = health.majority(of: intended.electorates, in: intended.plan, preferring: intended.leader)
@@ -92,9 +103,13 @@ struct GroupState {
     contacts = found + outsiders
   }
 
-  var intactVoters: [NodeID] {
+  /// The voters that are up and connected.
+  var runningVoters: [NodeID] {
     voters.filter { !health.isLost($0, to: voters) && !health.crashLooping.contains($0) }
   }
+
+  /// The running voters that also follow the log.
+  var intactVoters: [NodeID] { runningVoters.filter { !health.lagging.contains($0) } }
 
   /// Returns whether a fault on the members or on `others` begins or ends with the start of this period.
   func beginsWithFaultChange(including others: [NodeID]) -> Bool {

@@ -25,8 +25,10 @@ struct GroupStudy {
       plan.members = clients.scenario.nodes(named: members)
     }
     self.plan = plan
-    impairments = ImpairmentCollector(clients: clients, plan: plan, record: record).all
-    var members = IntendedMembers(clients, plan, record, impairments)
+    let collector = ImpairmentCollector(clients: clients, plan: plan, record: record)
+    impairments = collector.all
+    let withLags = (impairments + collector.lags).sorted { $0.times.lowerBound < $1.times.lowerBound }
+    var members = IntendedMembers(clients, plan, record, withLags)
     states = members.states()
     for (index, incident) in (record?.incidents ?? []).enumerated() {
       let isTrue = isExplained(incident)

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// A period in which a host or a set of links did not work normally. This is the ground truth, which no node can see.
 struct Impairment {
@@ -22,6 +23,8 @@ struct Impairment {
     case stopped
     /// The node's process keeps exiting, so it provides no redundancy even while it runs.
     case crashLooping
+    /// The node does not keep up with the log, so it provides no redundancy either.
+    case lagging
   }
 
   let target: Target
@@ -46,9 +49,6 @@ struct Impairment {
 struct ImpairmentCollector {
   /// The longest interval between TCP retransmissions, and between connection attempts.
   private static let maxBackoff = Nanoseconds.seconds(120)
-  /// A process is in a crash loop if it exits this many times, and runs for less than `minStableTime` in between.
-  private static let exitsInCrashLoop = 3
-  private static let minStableTime = Nanoseconds.seconds(5)
 
   let clients: ClientMeasures
   let plan: GroupPlan
@@ -220,24 +220,28 @@ struct ImpairmentCollector {
 
   /// Returns the periods from the second exit of a crash loop to its last restart. Injected crashes are not exits.
   private func crashLoops(besides injected: [Impairment]) -> [Impairment] {
-    var series: [(host: NodeID, downtimes: [Range<Instant>])] = []
-    for (host, times) in periods(of: \.down) {
-      let isInjected = injected.contains {
-        $0.target == .host(host) && $0.kind == .failed && $0.times.contains(times.lowerBound)
+    let downtimes = periods(of: \.down)
+    return Set(downtimes.map(\.item)).sorted().flatMap { host in
+      let own = downtimes.filter { $0.item == host }.map(\.times)
+      let exits = zip([.zero] + own.map(\.upperBound), own).filter { _, times in
+        !injected.contains { $0.target == .host(host) && $0.kind == .failed && $0.times.contains(times.lowerBound) }
       }
-      guard !isInjected else { continue }
-      if let last = series.lastIndex(where: { $0.host == host }),
-        let restart = series[last].downtimes.last?.upperBound,
-        times.lowerBound - restart < Self.minStableTime
-      {
-        series[last].downtimes.append(times)
-      } else {
-        series.append((host, [times]))
+      let crashes = exits.map { start, times in
+        CrashLoop.Crash(at: times.lowerBound, uptime: times.lowerBound - start)
+      }
+      return CrashLoop.all(in: crashes).map { loop in
+        let times =
+          exits[loop.crashes.lowerBound + 1].1.lowerBound..<exits[loop.crashes.upperBound - 1].1.upperBound
+        return Impairment(target: .host(host), kind: .crashLooping, times: times)
       }
     }
-    return series.filter { $0.downtimes.count >= Self.exitsInCrashLoop }.map { host, downtimes in
-      let times = downtimes[1].lowerBound..<downtimes[downtimes.count - 1].upperBound
-      return Impairment(target: .host(host), kind: .crashLooping, times: times)
+  }
+
+  /// The periods in which a node lagged behind the commit index. They are effects of faults, and explain no alarm.
+  var lags: [Impairment] {
+    (record?.lags ?? []).map {
+      let times = Instant(nanoseconds: $0.fromNS)..<Instant(nanoseconds: $0.untilNS)
+      return Impairment(target: .host(NodeID(UInt32($0.node))), kind: .lagging, times: times)
     }
   }
 }
@@ -279,8 +283,4 @@ extension Scenario {
     let names = Set(names)
     return cluster.nodes.indices.filter { names.contains(cluster.nodes[$0]) }.map { NodeID(UInt32($0)) }
   }
-}
-
-extension Range<Instant> {
-  var length: Nanoseconds { upperBound - lowerBound }
 }

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// Checks that a group gets back to its configured number of intact, running voters.
 struct RedundancyCheck {
@@ -41,69 +42,67 @@ struct RedundancyCheck {
     ]
   }
 
-  /// Evaluates `redundancy`.
-  ///
   /// - Parameter hasRandomFaults: whether the faults were generated, so that they need not lead to a repair.
-  func finding(within bound: Nanoseconds, hasRandomFaults: Bool) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "redundancy", outcome: outcome, detail: detail)
+  func result(within bound: Nanoseconds, hasRandomFaults: Bool) -> CheckResult {
+    let evidence = Evidence(.values, at: memberships.map { Instant(nanoseconds: $0.atNS) })
+    if let chance = losses.flatMap(chances).first(where: { $0.times.length > bound }) {
+      return .violated("\(describe(chance)); expected a repair within \(HumanFormat.duration(bound.count))")
     }
-    if let miss = miss(among: losses, bound) { return found(.violated, miss) }
-    guard let last = losses.last else { return found(.passed, "no voter was lost") }
+    guard let last = losses.last else { return .held("no voter was lost", evidence) }
     // A fault without a duration stands for a permanent loss, so its end at `heal_at` is not a repair.
-    let undecided = losses.filter {
-      isOpen($0) || !hasRandomFaults && $0.times.upperBound == clients.scenario.healAt
-    }
+    let healAt = clients.scenario.healAt
+    let undecided = losses.filter { isOpen($0) || !hasRandomFaults && lasts($0, until: healAt) }
     for loss in undecided {
-      guard let chance = chances(in: loss).last, chance.times.upperBound == loss.times.upperBound else { continue }
+      let end = isOpen(loss) ? clients.end : healAt
+      guard let chance = chances(in: loss).last(where: { $0.times.upperBound == end }) else { continue }
       let what = isOpen(loss) ? "the run ended" : "`heal_at` ended the faults"
-      return found(.inconclusive, "\(describe(chance)); then \(what), before the time limit")
+      return .inconclusive("\(describe(chance)); then \(what), before the time limit")
     }
+    if let reason = unjudgedLoss(beyond: bound) { return .inconclusive("not checked: \(reason)") }
     let repaired = losses.filter { loss in !undecided.contains { $0.times == loss.times } }
-    if !hasRandomFaults, let loss = repaired.first(where: { endsWithFault($0) && repairableTime(of: $0) > bound }) {
-      return found(
-        .inconclusive,
-        "voters were missing \(loss.times.text), until the fault ended, but other faults kept restarting the time limit"
-      )
-    }
     let unrepaired = "the loss \((undecided.last ?? last).times.text), for lack of a majority or a usable spare"
     // A voter that returns by itself is no evidence that the group can repair a permanent loss.
-    guard !repaired.isEmpty, hasRandomFaults || undecided.isEmpty || !repaired.allSatisfy(endsWithFault) else {
-      return found(hasRandomFaults ? .passed : .inconclusive, "not checked: \(unrepaired)")
+    guard hasRandomFaults || undecided.isEmpty || !repaired.allSatisfy(endsWithFault) else {
+      return .inconclusive("not checked: \(unrepaired)")
     }
-    return found(.passed, success(of: repaired, bound) + (undecided.isEmpty ? "" : "; not checked: \(unrepaired)"))
+    let excuses = undecided.isEmpty ? [] : ["nothing could repair \(unrepaired)"]
+    return .held(
+      ((repaired.isEmpty ? [] : [success(of: repaired, bound)]) + excuses).joined(separator: "; "), evidence)
   }
 
-  /// Evaluates `heals`, which also requires a repair during a fault of each kind.
-  func finding(healing kinds: [String], within bound: Nanoseconds) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "heals", outcome: outcome, detail: detail)
+  /// Describes a loss that could have been repaired for longer than `bound`, although no single chance was that long.
+  /// A voter that fails again before it has become stable was not back in between.
+  private func unjudgedLoss(beyond bound: Nanoseconds) -> String? {
+    func missing(_ state: GroupState) -> Set<NodeID> { Set(state.voters).subtracting(state.intactVoters) }
+    var series: [[Loss]] = []
+    for loss in losses {
+      let continues = series.last?.last.map { previous in
+        loss.times.lowerBound - previous.times.upperBound < CrashLoop.minStableTime
+          && !missing(previous.state(at: .never)).isDisjoint(with: missing(loss.state(at: .zero)))
+      }
+      series.append((continues == true ? series.removeLast() : []) + [loss])
     }
-    let faults = clients.recording.faults.flatMap(\.occurrences).filter { kinds.contains($0.action?.kind ?? "") }
-    let caused = losses.filter { loss in faults.contains { $0.mayHaveCaused(loss) } }
-    if let miss = miss(among: caused, bound) { return found(.violated, miss) }
-    if let open = caused.first(where: isOpen) {
-      return found(
-        .inconclusive,
-        "voters were missing \(open.times.text), but a repair was not possible for the whole time limit")
+    for each in series {
+      let repairable = each.joined().filter { spare(in: $0) != nil }.reduce(Nanoseconds.zero) {
+        $0 + $1.times.length
+      }
+      guard repairable > bound else { continue }
+      let times = each[0].times.lowerBound..<each[each.count - 1].times.upperBound
+      return "voters were missing or behind for \(HumanFormat.duration(repairable.count)) \(times.text), "
+        + "but were never lost for the whole time limit without another fault"
     }
-    let repaired = caused.filter { loss in !faults.contains { $0.until == loss.times.upperBound } }
-    for kind in kinds {
-      let own = faults.filter { $0.action?.kind == kind }
-      if repaired.contains(where: { loss in own.contains { $0.mayHaveCaused(loss) } }) { continue }
-      return found(.inconclusive, "not checked: no '\(kind)' disabled a voter for long enough to need a repair")
-    }
-    return found(.passed, success(of: repaired, bound))
+    return nil
   }
 
   private func isOpen(_ loss: Loss) -> Bool { loss.times.upperBound == clients.end }
 
   private func endsWithFault(_ loss: Loss) -> Bool {
-    clients.recording.faults.flatMap(\.occurrences).contains { $0.until == loss.times.upperBound }
+    clients.faults.compactMap(\.until).contains { lasts(loss, until: $0) }
   }
 
-  private func repairableTime(of loss: Loss) -> Nanoseconds {
-    chances(in: loss).reduce(.zero) { $0 + $1.times.length }
+  /// A loss outlasts its fault by the time that the voter needs to catch up.
+  private func lasts(_ loss: Loss, until time: Instant) -> Bool {
+    loss.times.lowerBound < time && time <= loss.times.upperBound
   }
 
   /// Returns the periods in which a repair was possible, and in which no fault on a participant began or ended.
@@ -112,7 +111,7 @@ struct RedundancyCheck {
     let during = memberships.filter { loss.times.contains(Instant(nanoseconds: $0.atNS)) }
     let learners = clients.scenario.nodes(named: (Array(earlier) + during).flatMap(\.learners))
     return Array(loss).stretches {
-      spare(in: $0) != nil
+      $0.runningVoters.count < $0.size && spare(in: $0) != nil
     } restartingAt: {
       $0.beginsWithFaultChange(including: learners + managers)
     }
@@ -135,12 +134,6 @@ struct RedundancyCheck {
     }
   }
 
-  private func miss(among losses: [Loss], _ bound: Nanoseconds) -> String? {
-    losses.flatMap(chances).first { $0.times.length > bound }.map {
-      "\(describe($0)); expected a repair within \(HumanFormat.duration(bound.count))"
-    }
-  }
-
   private func describe(_ chance: Loss) -> String {
     let state = chance.state(at: .never)
     let spare = clients.scenario.list([spare(in: state)].compactMap(\.self))
@@ -154,14 +147,5 @@ struct RedundancyCheck {
     guard let slowest else { return "\(restored), although no replacement was possible" }
     return
       "\(restored), after at most \(HumanFormat.duration(slowest.count)), within \(HumanFormat.duration(bound.count))"
-  }
-}
-
-extension FaultRecord.Occurrence {
-  fileprivate func mayHaveCaused(_ loss: ArraySlice<GroupState>) -> Bool {
-    guard from < loss.times.upperBound, loss.times.lowerBound <= until ?? .never else { return false }
-    guard action?.fault is any HostFault else { return true }
-    return loss.contains { state in hosts.contains { state.voters.contains($0) && !state.intactVoters.contains($0) }
-    }
   }
 }

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// Scores the service that the clients of a group received, and compares it with a run without remediation.
 struct ServiceComparison {
@@ -82,12 +83,9 @@ extension ClientMeasures {
   /// The operations in the order of their invocation, without those that the end of the run could have cut short.
   fileprivate var requests: [ClientRequest] {
     let last = min(end, .zero + scenario.duration) - (scenario.workload?.timeout ?? .zero)
-    let order = operations.indices.filter { operations[$0].invoked < last }.sorted {
-      operations[$0].invocation < operations[$1].invocation
-    }
-    return order.enumerated().map { number, index in
-      let operation = operations[index]
-      let client = NodeID(UInt32(recording.history[operation.invocation].process))
+    let ordered = operations.filter { $0.invoked < last }.sorted { $0.position < $1.position }
+    return ordered.enumerated().map { number, operation in
+      let client = NodeID(UInt32(operation.client))
       var request = ClientRequest(number: number, at: operation.invoked, home: client, node: client)
       request.outcome = operation.isServed ? .served : .failed
       request.time = operation.ended - operation.invoked

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTimeline
 
 /// Collects the assertions, telemetry and lifecycle events of a run's programs into its `ProcessReport`.
 struct ObservationCollector {
@@ -25,6 +26,7 @@ struct ObservationCollector {
   ) {
     var parseErrors = stepObservations.parseErrors
     for assertion in stepObservations.assertions {
+      report.hasAssertions = true
       switch assertion {
       case .optional: break
       case .malformed(let message): parseErrors.append(message)
@@ -50,12 +52,11 @@ struct ObservationCollector {
     if firstParseError == nil, let first = parseErrors.first {
       firstParseError = "at \(HumanFormat.moment(now.nanoseconds)), \(host.name) \(host.secrets.sanitized(first))"
     }
-    if host.index < host.cluster.nodes, host.history.hasServed, let health = host.health {
-      let position = report.health.firstIndex { $0.process == host.index } ?? report.health.count
-      if position == report.health.count {
-        report.health.append(HealthRecord(process: host.index, delay: health.interval + health.timeout))
-      }
-      report.health[position].results += stepObservations.health.map { (now, $0) }
+    for result in stepObservations.health where host.history.hasServed {
+      let attempt = Attempt(
+        healthCheckOf: host.index, during: (now - result.duration)..<now, failure: result.failure)
+      report.healthChecks.append(attempt)
+      host.ledger.add(healthCheck: attempt)
     }
     let uptime = now - host.history.serverStartedAt
     if let (reason, detail, clues) = stepObservations.exit {

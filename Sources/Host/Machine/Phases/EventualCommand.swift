@@ -40,7 +40,7 @@ final class EventualCommand: HostTask {
   private func attempt(on host: MachineHost, _ simulation: inout MachineSimulation) -> SettleReport.CommandResult? {
     let now = simulation.now
     if let result = exchange(&unread, with: nil) {
-      guard let failure = result.failure else { return .passed(after: now - schedule.start) }
+      guard let failure = result.failure else { return .passed(after: now - schedule.start, at: now) }
       if result.isMissing { return .couldNotRun("on \(host.name), \(failure)") }
       lastFailure = failure.description
       retryAt = schedule.isOver(at: begunAt) ? .never : schedule.nextAttempt(after: now)

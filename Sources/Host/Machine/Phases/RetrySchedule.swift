@@ -5,15 +5,15 @@ import FaultlinePrimitives
 struct RetrySchedule {
   private static let minPause = Nanoseconds.milliseconds(50)
   private static let maxBackoff = Nanoseconds.seconds(30)
-  /// The number of retries to spread evenly over the time limit of the `recovers` expectation. It determines how
-  /// precisely the recovery time is measured.
-  private static let measuringAttempts: Int64 = 40
+  private static let minLimit = Nanoseconds.seconds(5)
 
-  private(set) var start: Instant
+  let start: Instant
   let limit: Nanoseconds
   /// The time limit of the `recovers` expectation. Retries back off only after this time has passed, because longer
   /// pauses between attempts would inflate the measured recovery time.
   var measuredTime = Nanoseconds.zero
+
+  var deadline: Instant { start + limit }
 
   func isOver(at now: Instant) -> Bool { now - start >= limit }
 
@@ -25,14 +25,13 @@ struct RetrySchedule {
   /// starts exactly at the deadline.
   func nextAttempt(after now: Instant) -> Instant {
     guard !isOver(at: now) else { return now + Self.minPause }
-    let pause = max(Self.minPause, measuredTime / Self.measuringAttempts, backoff(at: now))
+    let pause = max(Self.minPause, backoff(at: now))
     return min(now + pause, start + limit)
   }
 
-  func restarted(at now: Instant) -> RetrySchedule {
-    var schedule = self
-    schedule.start = now
-    return schedule
+  /// Returns a schedule with the same deadline that begins now. A wait that begins late still gets `minLimit`.
+  func continued(at now: Instant) -> RetrySchedule {
+    RetrySchedule(start: now, limit: max(deadline - now, min(limit, Self.minLimit)))
   }
 
   var limitText: String { HumanFormat.duration(limit.count) }

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
+import FaultlineTimeline
 import FaultlineWorkloads
 
 typealias MachineSimulation = Simulation<MachineProgram, MachineChecker>
@@ -9,9 +10,11 @@ typealias MachineSimulation = Simulation<MachineProgram, MachineChecker>
 /// The parameters of the settle and verify phases, determined once the faults have healed.
 struct SettleContext {
   let healedAt: Instant
+  let hadFaults: Bool
   /// The nodes that must recover.
   let nodes: [Int]
-  var schedule: RetrySchedule
+  /// Its deadline is that of every wait.
+  let schedule: RetrySchedule
 }
 
 /// Drives the final phases of a run of real programs. After the planned duration, it extends the run until the
@@ -21,11 +24,14 @@ struct SettleContext {
 final class RunPhases {
   private enum Phase {
     case faults, healing
-    case settling(SettleContext), verifying(SettleContext)
-    /// Waits until restarted nodes have run for a while, because a server can fail soon after it has recovered.
-    case observing(SettleContext, until: Instant)
-    /// The nodes are being checked a second time, because one of them may have crashed during verification.
-    case confirming(SettleContext)
+    /// The workload runs until the system has recovered.
+    case settling(SettleContext, RecoveryWatch)
+    /// The workload has stopped, and its last operations are in flight.
+    case draining(SettleContext, RecoveryWatch, lastError: Attempt?)
+    /// The final reads and the commands run. An error after `lastError` leads back to settling.
+    case verifying(SettleContext, RecoveryWatch, lastError: Attempt?)
+    /// Resources may still be released, and nodes may still catch up.
+    case resting(SettleContext)
     case complete
   }
 
@@ -38,29 +44,33 @@ final class RunPhases {
   /// The time limit for retrying interrupted actions. A limit is needed because a command that already took effect
   /// may fail on every retry.
   private static let actionRetryTimeout = Nanoseconds.seconds(30)
-  /// The minimum uptime of a restarted node before the final recovery check.
-  private static let minUptime = Nanoseconds.seconds(5)
+  /// How long the system is watched after the last fault or restart, because it can fail soon after it has recovered.
+  private static let observationTime = Nanoseconds.seconds(5)
 
   private let scenario: Scenario
   private let hosts: [MachineHost]
-  private let verifier: (any ServiceVerifier)?
+  /// Nil unless Faultline generates the workload.
+  private let reader: FinalReader?
   private var phase = Phase.faults
   private var begunAt = Instant.zero
   private var seenCompletions = 0
   private var actionRetries: (schedule: RetrySchedule, next: Instant)?
-  private var isServing = false
-  private var commands: [EventualCommand] = []
+  private var hasSettled = false
+  /// The end of the observation for which the readiness commands last ran.
+  private var readinessCheckedFor: Instant?
+  /// Nil until the workload first stops.
+  private var commands: [EventualCommand]?
   /// Descriptions of what processes were blocked on while the last workload operations were in flight.
   private var clientWaits: [String] = []
   private var stuckNodes: [Int] = []
   /// Nil unless the scenario has services or expects `no_leaks`.
   private var leakCheck: LeakCheck?
-  private lazy var baseline = BaselineBehavior.of(scenario)
+  private var baselines: [Nanoseconds: BaselineBehavior?] = [:]
 
-  init(_ scenario: Scenario, hosts: [MachineHost], verifier: (any ServiceVerifier)?) {
+  init(_ scenario: Scenario, hosts: [MachineHost], reader: FinalReader?) {
     self.scenario = scenario
     self.hosts = hosts
-    self.verifier = verifier
+    self.reader = reader
     let hasServices = scenario.cluster.program.processes?.hasServices == true
     leakCheck = hasServices || scenario.expectations.contains(.noLeaks) ? LeakCheck(hosts) : nil
   }
@@ -72,14 +82,18 @@ final class RunPhases {
 
   private var ledger: ServiceLedger { hosts[0].ledger }
   private var lifecycle: ClusterLifecycle { hosts[0].lifecycle }
+  private var hasFailed: Bool { !ledger.report.failures.isEmpty }
+  private var checksRecovery: Bool { !scenario.settle.skipped.contains(.serviceRecovers) }
+  private var isRealTime: Bool { scenario.cluster.program.processes?.isRealTime == true }
 
-  /// Whether a client operation completed since the last call to `advance`. If so, the next probe can be sent.
+  /// Whether an attempt completed since the last call to `advance`.
   var hasNewCompletions: Bool { if case .faults = phase { false } else { ledger.completions != seenCompletions } }
 
   /// Advances the phases and extends the run if needed. Called between events, when the run reaches its current end
-  /// or an operation completes.
+  /// or an attempt completes.
   func advance(_ simulation: inout MachineSimulation) {
     guard lifecycle.isReady, simulation.checker.processes?.limit == nil else { return }
+    if case .settling(_, let watch) = phase, hasNewCompletions { watch.limitLoad(&simulation) }
     seenCompletions = ledger.completions
     while let next = nextPhase(&simulation) { phase = next }
     guard !ledger.isComplete else { return }
@@ -89,41 +103,42 @@ final class RunPhases {
 
   /// Advances the current phase. Returns the next phase, or nil if the current one continues.
   private func nextPhase(_ simulation: inout MachineSimulation) -> Phase? {
+    let now = simulation.now
     switch phase {
     case .faults:
       guard lifecycle.suite?.isOver ?? true else { return nil }
-      begunAt = simulation.now
+      begunAt = now
       simulation.stopInjectingFaults()
       lifecycle.template?.stopDrivers()
       return .healing
     case .healing:
       // The last test can wait ten minutes for a server in a crash loop.
       backOffRestarts(&simulation, retrySchedule(from: begunAt))
-      guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation),
-        haveOperationsEnded(at: simulation.now)
-      else { return nil }
-      return .settling(beginSettling(&simulation, healedAt: healedAt))
-    case .settling(let context):
-      guard settle(&simulation, context) else { return nil }
-      ledger.report.settlingTime = simulation.now - begunAt
-      return .verifying(context)
-    case .verifying(var context):
-      guard verifier?.verify(&simulation, context) ?? true else { return nil }
-      context.schedule = context.schedule.restarted(at: simulation.now)
-      let end = endOfObservation(context)
-      return end > simulation.now ? .observing(context, until: end) : .confirming(context)
-    case .observing(var context, let end):
-      guard simulation.now >= end else { return nil }
-      context.schedule = context.schedule.restarted(at: simulation.now)
-      repeatChecks(on: context.nodes, &simulation)
-      verifier?.repeatProbes(at: simulation.now)
-      return .confirming(context)
-    case .confirming(let context):
+      guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation) else { return nil }
+      guard scenario.continuesWorkload || haveOperationsEnded(at: now) else { return nil }
+      return beginSettling(&simulation, healedAt: healedAt)
+    case .settling(let context, let watch):
+      guard settle(&simulation, context, watch) else { return nil }
+      hasSettled = true
+      stopWorkload(&simulation)
+      return .draining(context, watch, lastError: watch.recovery.lastError)
+    case .draining(let context, let watch, let lastError):
+      guard haveOperationsEnded(at: now) else { return nil }
+      let served = watch.recovery.window.filter { $0.isServed && $0.origin == .workload }.map { $0.server ?? "" }
+      reader?.begin(context, at: now, served: Set(served))
+      commands = commands ?? scenario.eventualChecks.map { EventualCommand($0, start: now) }
+      return .verifying(context, watch, lastError: lastError)
+    case .verifying(let context, let watch, let lastError):
       backOffRestarts(&simulation, context.schedule)
-      guard verifier?.verify(&simulation, context) ?? true else { return nil }
-      guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
-      guard areLeaksDecided(at: simulation.now, context) else { return nil }
-      guard !ledger.report.failures.isEmpty || haveNodesCaughtUp(at: simulation.now, context) else { return nil }
+      commands?.removeAll { $0.poll(&simulation, hosts, context) }
+      guard reader?.advance(&simulation) ?? true, commands?.isEmpty == true else { return nil }
+      // A write could repair replicas that never converged, and hide that.
+      guard !hasFailed, reader?.hasGivenUp != true else { return finishChecks(&simulation, context) }
+      let hasRelapsed = checksRecovery && reader != nil && watch.recovery.lastError != lastError
+      let isSettled = hasSettled && !hasRelapsed && nodeFailures(&simulation, context).isEmpty
+      return isSettled ? .resting(context) : .settling(context, watch)
+    case .resting(let context):
+      guard areLeaksDecided(at: now, context), hasFailed || haveNodesCaughtUp(at: now, context) else { return nil }
       completeReport(context)
       for node in hosts.indices where lifecycle.isExcused(node) { simulation.markAbsent(node) }
       return .complete
@@ -147,11 +162,11 @@ final class RunPhases {
   /// Whether all generated operations have completed. Callers can wait for this without a deadline, because each
   /// operation has its own timeout.
   private func haveOperationsEnded(at now: Instant) -> Bool {
-    guard let workload = scenario.workload, workload.isGenerated,
-      let oldest = ledger.open.values.min(by: { ($0.invokedAt, $0.client) < ($1.invokedAt, $1.client) })
-    else { return true }
+    guard let workload = scenario.workload, workload.isGenerated, let oldest = ledger.oldestPending else {
+      return true
+    }
     // Analyze now, because the timeout kills a hung test and closes its connections.
-    if workload.operations.base is TestRuns, clientWaits.isEmpty, now - oldest.invokedAt >= workload.timeout / 2 {
+    if workload.operations.base is TestRuns, clientWaits.isEmpty, now - oldest.invoked >= workload.timeout / 2 {
       let analysis = WaitAnalysis(hosts)
       clientWaits =
         analysis.halfOpen.isEmpty ? [analysis.describe(hosts[oldest.client])].compactMap(\.self) : analysis.halfOpen
@@ -161,10 +176,10 @@ final class RunPhases {
 
   // MARK: Settling
 
-  private func beginSettling(_ simulation: inout MachineSimulation, healedAt: Instant) -> SettleContext {
+  private func beginSettling(_ simulation: inout MachineSimulation, healedAt: Instant) -> Phase {
     let exits = simulation.checker.processes?.exits ?? []
     let present = (simulation.healedCore ?? Array(scenario.cluster.nodes.indices)).filter {
-      !lifecycle.absent.contains($0) && !lifecycle.proxies.mayCutOffNodes
+      !lifecycle.absent.contains($0)
     }
     // A server may legitimately refuse to start with damaged files.
     let refusing = present.filter { node in
@@ -173,35 +188,20 @@ final class RunPhases {
     }
     ledger.report.damagedNodes = refusing.map { hosts[$0].name }
     let nodes = refusing == present ? present : present.filter { !refusing.contains($0) }
-    repeatChecks(on: nodes, &simulation)
-    for case .eventually(let check) in scenario.expectations {
-      commands.append(EventualCommand(check, start: simulation.now))
-    }
-    return SettleContext(healedAt: healedAt, nodes: nodes, schedule: retrySchedule(from: simulation.now))
+    // Toxics are faults too, and end now.
+    let proxyHosts = lifecycle.changedProxyHosts.sorted().filter { hosts[$0].role != nil }
+    lifecycle.areFaultsOver = true
+    for host in proxyHosts { simulation.wake(host) }
+    let heal = proxyHosts.isEmpty ? max(healedAt, simulation.readyAt) : simulation.now
+    let context = SettleContext(
+      healedAt: heal, hadFaults: simulation.faultCount > 0 || !proxyHosts.isEmpty, nodes: nodes,
+      schedule: retrySchedule(from: simulation.now))
+    let watch = RecoveryWatch(scenario, hosts, context)
+    if checksRecovery { watch.start(&simulation) }
+    // The data of a workload that has stopped is read before the workload resumes, and overwrites it.
+    let isRunning = scenario.continuesWorkload || scenario.workload?.isGenerated == false && !scenario.isSuite
+    return isRunning ? .settling(context, watch) : .draining(context, watch, lastError: nil)
   }
-
-  private func repeatChecks(on nodes: [Int], _ simulation: inout MachineSimulation) {
-    for host in nodes.map({ hosts[$0] }) {
-      guard let server = host.role as? ServerNode else { continue }
-      // A readiness command may test for a role that a failover changes, so a client's probe is the better check.
-      let isProbed = ledger[.server(host.name)].hasWorked && !(scenario.workload?.operations.base is TestRuns)
-      let needsReadiness =
-        verifier == nil || !isProbed && host.program.leader == nil && host.values.latest[ValueName.role] == nil
-      if server.repeatChecks(includingReadiness: needsReadiness) { simulation.wake(host.index) }
-    }
-  }
-
-  /// The time at which all restarted servers reach `minUptime`; zero if there is nothing to wait for.
-  private func endOfObservation(_ context: SettleContext) -> Instant {
-    guard ledger.report.failures.isEmpty, !isRealTime, !scenario.settle.skipped.contains(.serviceRecovers) else {
-      return .zero
-    }
-    let restarts = context.nodes.map { hosts[$0] }.filter { !$0.history.hasFinished && $0.history.hasRestarted }
-      .map(\.history.serverStartedAt)
-    return restarts.max().map { $0 + Self.minUptime } ?? .zero
-  }
-
-  private var isRealTime: Bool { scenario.cluster.program.processes?.isRealTime == true }
 
   private func retrySchedule(from start: Instant) -> RetrySchedule {
     let limit =
@@ -210,19 +210,68 @@ final class RunPhases {
     return RetrySchedule(start: start, limit: max(limit, bound), measuredTime: bound)
   }
 
-  private func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
+  /// Returns true once the nodes and the attempts have recovered, or a failure has been reported.
+  private func settle(_ simulation: inout MachineSimulation, _ context: SettleContext, _ watch: RecoveryWatch)
+    -> Bool
+  {
+    let now = simulation.now
     backOffRestarts(&simulation, context.schedule)
-    if !isServing { isServing = verifier?.settle(&simulation, context) ?? true }
-    commands.removeAll { $0.poll(&simulation, hosts, context) }
-    let test = lifecycle.template?.runningCommand
-    guard test == nil || context.schedule.isOver(at: simulation.now) else { return false }
-    guard isServing, commands.isEmpty, areNodesDecided(&simulation, context) else { return false }
-    if let test {
-      let detail = "\(test.name) was still running after \(context.schedule.limitText) without a fault"
-      ledger.report.failures.append(.init(.testEnds, detail))
-      stuckNodes.append(test.node)
+    let end = endOfObservation(context)
+    if now >= end, exchange(&readinessCheckedFor, with: end) != end { repeatReadinessChecks(&simulation, context) }
+    let failures = nodeFailures(&simulation, context)
+    guard failures.isEmpty || isOver(for: failures, context, at: now) else {
+      if !runsTests, checksRecovery { simulation.resumeWorkload() }
+      return false
     }
+    // The operations may fail for another reason than the node, and an accepted finding must not hide that.
+    let isRunningCluster =
+      reader != nil && !runsTests && failures.allSatisfy { hosts[$0.node].network.stack.acceptsConnections }
+    if failures.isEmpty || isRunningCluster, checksRecovery {
+      guard !runsTests || now >= end else { return false }
+      guard watch.isDecided(&simulation, coverageSince: end) else {
+        simulation.resumeWorkload()
+        return false
+      }
+      guard hasFailed || now >= end else { return false }
+    }
+    report(failures)
     return true
+  }
+
+  private var runsTests: Bool { scenario.workload?.operations.base is TestRuns }
+
+  private func stopWorkload(_ simulation: inout MachineSimulation) {
+    simulation.stopWorkload()
+    for client in hosts {
+      guard let role = client.role as? ReportingClient else { continue }
+      role.stop()
+      simulation.wake(client.index)
+    }
+  }
+
+  private func repeatReadinessChecks(
+    _ simulation: inout MachineSimulation, _ context: SettleContext
+  ) {
+    let used = Set(ledger.timeline.attempts.lazy.filter(\.isServed).compactMap(\.server))
+    let hasClients = scenario.workload != nil && !scenario.isSuite
+    for host in context.nodes.map({ hosts[$0] }) {
+      // A readiness command may test for a role that a failover changes, so a client's request is the better check.
+      let hasRoles = host.program.leader != nil || host.values.latest[ValueName.role] != nil
+      guard !hasClients || !hasRoles && (runsTests || !used.contains(host.name)) else { continue }
+      guard (host.role as? ServerNode)?.repeatReadinessCheck() == true else { continue }
+      ledger.report.hasCheckedReadiness = true
+      simulation.wake(host.index)
+    }
+  }
+
+  /// The time until which the system is watched; zero if there was no fault or restart.
+  private func endOfObservation(_ context: SettleContext) -> Instant {
+    guard !isRealTime, checksRecovery else { return .zero }
+    let restarts = context.nodes.map { hosts[$0].history }.filter { !$0.hasFinished && $0.hasRestarted }
+    // Later starts are those of periodic jobs, which never end, or follow crashes, which `NodeRecoveryCheck` awaits.
+    let latest = context.schedule.start + scenario.cluster.restartAfter
+    let events = restarts.map { min($0.serverStartedAt, latest) } + (context.hadFaults ? [context.healedAt] : [])
+    return events.max().map { $0 + Self.observationTime } ?? .zero
   }
 
   /// Increases the restart delay, so that a crash loop does not cause hundreds of starts.
@@ -230,50 +279,95 @@ final class RunPhases {
     simulation.setRestartDelay(max(scenario.cluster.restartAfter, schedule.backoff(at: simulation.now)))
   }
 
-  /// Returns true once all nodes have recovered or the deadline has passed. Adds the nodes that did not recover to
-  /// the report.
-  private func areNodesDecided(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
+  // MARK: Nodes
+
+  private struct NodeFailure {
+    let node: Int
+    let failure: SettleReport.Failure
+    /// The time that the node gets beyond the deadline.
+    var extraTime = Nanoseconds.zero
+  }
+
+  /// Returns why nodes have not recovered so far.
+  private func nodeFailures(_ simulation: inout MachineSimulation, _ context: SettleContext) -> [NodeFailure] {
     let now = simulation.now
-    let exits = simulation.checker.processes?.exits ?? []
-    var needsBaseline = false
-    let failures = context.nodes.filter { !lifecycle.isExcused($0) }.compactMap { node in
+    let report = simulation.checker.processes
+    let (readyAt, firstFault) = (simulation.readyAt, simulation.firstFaultAt ?? .never)
+    var lacksBaseline: Int?
+    var failures = context.nodes.filter { !lifecycle.isExcused($0) }.compactMap { node -> NodeFailure? in
       let check = NodeRecoveryCheck(
-        host: hosts[node], exits: exits.filter { $0.process == node }, scenario: scenario, context: context,
-        baseline: {
-          needsBaseline = true
-          return self.baseline
-        })
-      return check.failure(at: now).map { (node: node, failure: $0) }
+        host: hosts[node], exits: report?.exits.filter { $0.process == node } ?? [],
+        finish: report?.finished.first { $0.process == node && $0.at >= firstFault }, scenario: scenario,
+        context: context
+      ) { end in
+        let baseline = self.baseline(lasting: end - readyAt)
+        if baseline == nil, self.scenario.withoutFaults != nil { lacksBaseline = node }
+        return baseline
+      }
+      guard let failure = check.failure(at: now), !scenario.settle.skipped.contains(failure.check) else {
+        return nil
+      }
+      // A restarted job may have to do all its work again.
+      let extraTime = check.isUnfinishedJob ? baseline(lasting: .zero)?.duration ?? .zero : .zero
+      return NodeFailure(
+        node: node, failure: failure,
+        extraTime: failure.check == .noCrashLoop ? check.timeToShowStability : extraTime)
     }
-    guard failures.isEmpty || context.schedule.isOver(at: now) else { return false }
-    // A restarted job may have to do all its work again.
-    if failures.contains(where: { $0.failure.check == .jobFinishes }), let baseline,
-      now - context.schedule.start < context.schedule.limit + baseline.duration
-    {
-      return false
+    if failures.isEmpty, let node = lacksBaseline, checksRecovery {
+      let cause = "there is no baseline to compare with, because the run fails without faults"
+      let failure = SettleReport.Failure(.serviceRecovers, "a node may be hung or idle", alternativeCause: cause)
+      failures.append(NodeFailure(node: node, failure: failure, extraTime: .zero - context.schedule.limit))
     }
-    if failures.isEmpty, needsBaseline, baseline == nil, scenario.withoutFaults != nil {
-      var failure = SettleReport.Failure(.serviceRecovers, "a node may be hung or idle")
-      failure.alternativeCause = "there is no baseline to compare with, because the run fails without faults"
-      ledger.report.failures.append(failure)
+    if let test = lifecycle.template?.runningCommand {
+      let detail = "\(test.name) was still running after \(context.schedule.limitText) without a fault"
+      failures.append(
+        NodeFailure(node: test.node, failure: .init(.serviceRecovers, detail, clues: [.kind("test-hangs")])))
     }
-    // A dead node explains the failed operations, and so comes first.
-    ledger.report.failures.insert(contentsOf: failures.map(\.failure), at: 0)
+    return failures
+  }
+
+  private func baseline(lasting length: Nanoseconds) -> BaselineBehavior? {
+    let length = max(length, scenario.duration)
+    if let known = baselines[length] { return known }
+    let baseline = BaselineBehavior.of(scenario, lasting: length)
+    baselines[length] = baseline
+    return baseline
+  }
+
+  /// Whether waiting for the nodes is pointless.
+  private func isOver(for failures: [NodeFailure], _ context: SettleContext, at now: Instant) -> Bool {
+    failures.contains { hosts[$0.node].history.hasFinished }
+      || failures.allSatisfy { now >= context.schedule.deadline + $0.extraTime }
+  }
+
+  private func report(_ failures: [NodeFailure]) {
+    // A node that has finished will not come back, and explains the others. A dead node explains failed operations.
+    let finished = failures.filter { hosts[$0.node].history.hasFinished }
+    ledger.report.failures.insert(contentsOf: (finished.isEmpty ? failures : finished).map(\.failure), at: 0)
     stuckNodes += failures.filter { $0.failure.check != .noCrashLoop }.map(\.node)
-    return true
+  }
+
+  // MARK: The end
+
+  /// Ends a run whose verification has given up.
+  private func finishChecks(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Phase {
+    if !hasSettled { report(nodeFailures(&simulation, context)) }
+    return .resting(context)
   }
 
   /// Returns false while resources that have grown may still be released, for example by an idle timeout.
   private func areLeaksDecided(at now: Instant, _ context: SettleContext) -> Bool {
     guard let report = leakCheck?.report else { return true }
     ledger.report.leaks = report
-    return report.leaks.isEmpty || !scenario.expectations.contains(.noLeaks) || !ledger.report.failures.isEmpty
+    return report.leaks.isEmpty || !scenario.expectations.contains(.noLeaks) || hasFailed
       || context.schedule.isOver(at: now)
   }
 
   private func haveNodesCaughtUp(at now: Instant, _ context: SettleContext) -> Bool {
     let nodes = context.nodes.filter { !lifecycle.isExcused($0) }
-    return hosts[0].configuration.monitor.haveNodesCaughtUp(nodes, at: now, limit: context.schedule.limit)
+    return hosts[0].configuration.monitor.haveNodesCaughtUp(nodes, at: now) {
+      context.schedule.continued(at: $0).limit
+    }
   }
 
   private func completeReport(_ context: SettleContext) {
@@ -281,10 +375,10 @@ final class RunPhases {
     ledger.report.waits += clientWaits.isEmpty ? analysis.halfOpen : clientWaits
     ledger.report.listeningNodes = context.nodes.filter { hosts[$0].network.stack.acceptsConnections }
     ledger.isComplete = true
-    guard !ledger.report.failures.isEmpty else { return }
+    guard hasFailed else { return }
+    let attempts = ledger.timeline.attempts
     let silent = context.nodes.filter { node in
-      let status = ledger[.server(hosts[node].name)]
-      return status.failure != nil && !status.isServing(since: context.healedAt)
+      attempts.last { $0.server == hosts[node].name || $0.kind.node == node }?.hasFailed == true
     }
     ledger.report.waits += (stuckNodes + silent).prefix(1).compactMap { analysis.describe(hosts[$0]) }
     let damaged = Set(stuckNodes + silent).sorted().map { hosts[$0] }.filter(\.diskCondition.isDamaged).map(\.name)

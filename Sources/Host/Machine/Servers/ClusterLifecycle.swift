@@ -35,7 +35,9 @@ final class ClusterLifecycle {
   private(set) var membership: TrueMembership?
   var healing: HealingRun?
   var suite: SuiteRun?
-  var proxies = ProxyUse()
+  /// The hosts whose proxies a program has changed.
+  var changedProxyHosts: Set<Int> = []
+  var areFaultsOver = false
   private var limit = Nanoseconds.zero
   private(set) var template: TemplateRun?
   /// The `depends_on` conditions of each node that has not started yet.

@@ -11,6 +11,7 @@ final class RepeatingCommand {
     let failure: FailureReason?
     /// Whether the program was not found, or could not be executed.
     let isMissing: Bool
+    let duration: Nanoseconds
   }
 
   /// The divisor for the backoff increment. If `backsOff` is set, each failure lengthens the delay between attempts
@@ -23,6 +24,9 @@ final class RepeatingCommand {
   private let label: String?
   private var pause: Nanoseconds
   var backsOff = false
+  /// A shorter pause that applies after a success; nil if there is none.
+  var pauseAfterSuccess: Nanoseconds?
+  private var startedAt = Instant.zero
   private let timeout: Nanoseconds?
   private var process: (any HostedProcess)?
   private var output: [String] = []
@@ -69,6 +73,7 @@ final class RepeatingCommand {
   private func start(on host: MachineHost) -> Result? {
     if let label { host.announce("[\(label)] $ \(host.expand(command.line, values))") }
     let number = host.seeds.nextCommandNumber()
+    startedAt = host.clock
     deadline = timeout.map { host.clock + $0 } ?? .never
     do {
       process = try host.program.launch(command, number: number, values, mergesOutput: true, on: host)
@@ -81,14 +86,15 @@ final class RepeatingCommand {
   private func finish(_ failure: FailureReason?, isMissing: Bool = false, on host: MachineHost) -> Result {
     process = nil
     if backsOff, failure != nil { pause = pause + pause / Self.backoffDivisor }
-    deadline = host.clock + pause
+    deadline = host.clock + min(pause, failure == nil ? pauseAfterSuccess ?? pause : pause)
+    let duration = max(.zero, host.clock - startedAt)
     let lines = exchange(&output, with: [])
-    guard let failure else { return Result(output: lines, failure: nil, isMissing: isMissing) }
+    guard let failure else { return Result(output: lines, failure: nil, isMissing: isMissing, duration: duration) }
     let last = lines.last { !$0.allSatisfy(\.isWhitespace) }.map(host.secrets.sanitized)
     let quotation = last.map { ", and wrote “\($0.prefix(300))”" } ?? ""
     let reason = FailureReason(
       "`\(command.line.prefix(80))` \(failure)\(quotation)", failure.clues + [.message(last ?? "")])
-    return Result(output: lines, failure: reason, isMissing: isMissing)
+    return Result(output: lines, failure: reason, isMissing: isMissing, duration: duration)
   }
 }
 

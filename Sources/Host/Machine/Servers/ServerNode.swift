@@ -118,18 +118,20 @@ final class ServerNode: HostRole {
     return check != nil || lateCheck != nil ? notReadyReason(on: host) : nil
   }
 
-  /// Requires the server to pass its health check again, and optionally its readiness command. Returns false if
-  /// there is no check to rerun.
-  func repeatChecks(includingReadiness: Bool) -> Bool {
+  /// Requires the server to pass its readiness command again. Returns false if it has none.
+  func repeatReadinessCheck() -> Bool {
     guard phase == .running else { return false }
-    if includingReadiness, check == nil {
-      check = settings.readiness?.command.map { RepeatingCommand($0, timeout: Self.checkTimeout) }
-    }
-    healthCheck?.skipPause()
-    awaitsHealth = healthCheck != nil
+    check = check ?? settings.readiness?.command.map { RepeatingCommand($0, timeout: Self.checkTimeout) }
     // Minutes of retries at the normal interval would start thousands of processes.
-    for job in [check, lateCheck, healthCheck] { job?.backsOff = true }
-    return awaitsHealth || check != nil
+    for job in [check, lateCheck] { job?.backsOff = true }
+    return check != nil
+  }
+
+  /// Runs the health check now, and from now on `pause` after each success. Returns false if there is none.
+  func hastenHealthCheck(pause: Nanoseconds?) -> Bool {
+    healthCheck?.skipPause()
+    healthCheck?.pauseAfterSuccess = pause
+    return healthCheck != nil
   }
 
   func advance(on host: MachineHost) throws {
@@ -357,7 +359,7 @@ final class ServerNode: HostRole {
         host.note("the health check \(result.failure?.description ?? "has passed")")
       }
       lastFailure = result.failure
-      host.stepObservations.health.append(result.failure)
+      host.stepObservations.health.append(result)
       if result.failure == nil {
         awaitsHealth = false
         if settings.declaredHealth == nil { settlesAt = nil }

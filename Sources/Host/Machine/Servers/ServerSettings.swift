@@ -352,7 +352,7 @@ extension ServerSettings: ProcessSettings {
       setup.hosts = addresses
       setup.usesNameServer = !listsHosts
       guard workload.isGenerated else {
-        return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration)
+        return ReportingClient(setup, workload, stopsEarly: !scenario.continuesWorkload)
       }
       return setup.client.isLongRunning ? LineClient(setup, workload) : CommandClient(setup, workload)
     }

@@ -36,7 +36,7 @@ struct HostConfiguration {
     self.secrets = secrets
     self.telemetry = telemetry
     triggers = WatchedTriggers(planned: scenario.faults.flatMap { [$0.trigger, $0.endTrigger] }.compactMap(\.self))
-    ledger = ServiceLedger(scenario.workload?.operations.base)
+    ledger = ServiceLedger(scenario)
     monitor = ValueMonitor(scenario)
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = scenario.faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }

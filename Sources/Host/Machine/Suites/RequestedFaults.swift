@@ -24,6 +24,10 @@ final class RequestedFaults {
   /// The indices in the simulation's plan of all faults that tests have started, and of those not yet stopped.
   private var started: [Int] = []
   private var open: [Int] = []
+  /// Whether any fault has begun, including those of the scenario.
+  private(set) var hasFaultBegun = false
+  /// Why the first invalid request was rejected. A test that ignores the response runs without its fault.
+  private(set) var rejection: String?
 
   init(_ scenario: Scenario, recoveryLimit: Nanoseconds) {
     self.scenario = scenario
@@ -36,13 +40,18 @@ final class RequestedFaults {
   func start(_ exchange: HTTPExchange, in test: String?) {
     do {
       var fault = try ScenarioReader.requestedFault(text: exchange.text, in: scenario)
-      if let reason = objection(to: fault) { return exchange.respond(.badRequest, reason + "\n") }
+      if let reason = objection(to: fault) { return reject(exchange, reason) }
       let function = test?.split(separator: "::").last
       fault.name = scenario.faultDescription(of: fault.actions[0]) + (function.map { " in \($0)" } ?? "")
       requests.append(.start(fault, exchange))
     } catch {
-      exchange.respond(.badRequest, error.message + "\n")
+      reject(exchange, error.message)
     }
+  }
+
+  private func reject(_ exchange: HTTPExchange, _ reason: String) {
+    rejection = rejection ?? reason
+    exchange.respond(.badRequest, reason + "\n")
   }
 
   private func objection(to fault: PlannedFault) -> String? {
@@ -68,6 +77,7 @@ final class RequestedFaults {
 
   /// Advances the requests. Called after each event of the simulation.
   func advance(_ simulation: inout MachineSimulation, _ hosts: [MachineHost]) {
+    if !hasFaultBegun { hasFaultBegun = simulation.firstFaultAt != nil }
     guard !requests.isEmpty else { return }
     let pending = exchange(&requests, with: [])
     requests = pending.compactMap { advance($0, &simulation, hosts) }

@@ -29,6 +29,8 @@ final class SuiteRun {
   /// The time at which a test last began or ended.
   private(set) var lastProgress = Instant.zero
   private var command = ""
+  /// How the command failed, if neither a test nor a fault can be blamed for it.
+  private var runnerFailure: String?
 
   init(_ scenario: Scenario, _ settings: ServerSettings) {
     faults = RequestedFaults(scenario, recoveryLimit: settings.readyWithin)
@@ -45,6 +47,11 @@ final class SuiteRun {
   /// Whether the command has ended, and so have its faults.
   var isOver: Bool { isFinished && faults.isIdle }
   var currentTest: String? { results?.last { $0.outcome == .unfinished }?.name }
+
+  var inconclusiveReasons: [String] {
+    let failure = runnerFailure.map { "\($0) (\(SettleReport.Failure.neverWorked))" }
+    return [failure, faults.rejection.map { "a fault of the tests was rejected: \($0)" }].compactMap(\.self)
+  }
 
   func start(named command: String, on host: MachineHost) {
     precondition(results == nil, "a suite runs once")
@@ -101,7 +108,11 @@ final class SuiteRun {
     // The command counts as a test if it has reported none, or if their results do not explain how it ended.
     if unfinished.isEmpty, !isExplained(ending) {
       let hasPassed = if case .ended(.exited(0)) = ending { true } else { false }
-      take(.ended(command, hasPassed ? .passed : .failed, message: hasPassed ? "" : message), on: host)
+      if hasPassed || faults.hasFaultBegun || !host.lifecycle.changedProxyHosts.isEmpty {
+        take(.ended(command, hasPassed ? .passed : .failed, message: hasPassed ? "" : message), on: host)
+      } else {
+        runnerFailure = message
+      }
     }
     faults.stopAll { _ in }
     isFinished = true

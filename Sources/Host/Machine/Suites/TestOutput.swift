@@ -7,6 +7,7 @@ enum TestEvent: Equatable {
 }
 
 /// Finds the results of tests in the output of `go test -v`, and in the Test Anything Protocol (testanything.org).
+/// It also notices when Python's `unittest` has run no test.
 struct TestOutput {
   private static let goOutcomes: KeyValuePairs<String, TestResult.Outcome> = [
     "PASS": .passed, "FAIL": .failed, "SKIP": .skipped,
@@ -18,6 +19,8 @@ struct TestOutput {
   private var isTAP = false
   private var plannedResults = 0
   private var tapResults = 0
+  /// The number of tests that `unittest` has found.
+  private var unitTests: Substring?
 
   /// A failure for the results that a TAP plan has announced, and that are missing at the end of the output.
   var missingResults: TestEvent? {
@@ -29,7 +32,14 @@ struct TestOutput {
     let words = line.split(whereSeparator: \.isWhitespace)
     guard !words.isEmpty else { return nil }
     // The results of subtests are indented.
-    return goEvent(in: line, words) ?? (line.first?.isWhitespace == true ? nil : tapEvent(words[...]))
+    return skippedSuite(words) ?? goEvent(in: line, words)
+      ?? (line.first?.isWhitespace == true ? nil : tapEvent(words[...]))
+  }
+
+  private mutating func skippedSuite(_ words: [Substring]) -> TestEvent? {
+    if words.count > 2, words[0] == "Ran", words[2].hasPrefix("test") { unitTests = words[1] }
+    let isSkipped = unitTests.map { words == ($0 == "0" ? ["OK"] : ["OK", "(skipped=\($0))"]) } ?? false
+    return isSkipped ? .ended("unittest", .skipped, message: "no test ran") : nil
   }
 
   private mutating func goEvent(in line: String, _ words: [Substring]) -> TestEvent? {

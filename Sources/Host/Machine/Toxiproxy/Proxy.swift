@@ -66,6 +66,7 @@ final class Proxy {
 
   private(set) var settings: Settings
   private(set) var toxics: [Toxic] = []
+  private(set) var isUsedByNodes = false
   private var listener: Int?
   private var connections: [ProxiedConnection] = []
 
@@ -128,7 +129,7 @@ final class Proxy {
           "got another connection to \(settings.listen), whose upstream is \(settings.upstream)")
       }
       let user = peer.flatMap { host.cluster.host(at: $0.ip) } ?? host.index
-      if user < host.cluster.nodes { host.lifecycle.proxies.isUsedByNodes = true }
+      if user < host.cluster.nodes { isUsedByNodes = true }
       connect(client, from: peer, on: host, guarding: &ports)
     }
     for connection in connections { connection.advance(on: &host.network.stack) }

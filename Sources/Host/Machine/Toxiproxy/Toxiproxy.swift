@@ -4,15 +4,6 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSockets
 
-/// How a run has used its proxies.
-struct ProxyUse {
-  var hasChanged = false
-  var isUsedByNodes = false
-
-  /// Whether nodes may depend on a proxy that a test has removed or left with a toxic.
-  var mayCutOffNodes: Bool { hasChanged && isUsedByNodes }
-}
-
 /// Serves the HTTP API of Toxiproxy (github.com/Shopify/toxiproxy, README, "HTTP API") on a simulated host.
 final class Toxiproxy: HostTask {
   struct Failure: Error {
@@ -34,6 +25,8 @@ final class Toxiproxy: HostTask {
   private var privatePorts = PrivatePorts([])
   private var initialProxies: [Proxy.Settings] = []
   private var proxies: [Proxy] = []
+  /// The proxies that tests have deleted, although nodes used them.
+  private var missedProxies: [Proxy.Settings] = []
 
   /// Creates the Toxiproxy of a node, which every host can control.
   init(_ settings: ToxiproxySettings) {
@@ -57,6 +50,7 @@ final class Toxiproxy: HostTask {
         throw ProcessFailure(brokenClient: "cannot start the proxy \(quoted(settings.name)): \(error.message)")
       }
     }
+    if host.lifecycle.areFaultsOver, host.lifecycle.changedProxyHosts.remove(host.index) != nil { heal(on: host) }
     for server in servers { try server.poll(on: host) { handle($0, on: host) } }
     for proxy in proxies { try proxy.advance(on: host, guarding: &privatePorts) }
     return true
@@ -72,7 +66,7 @@ final class Toxiproxy: HostTask {
       let (status, body) = try route(exchange, on: host)
       if let body { exchange.respond(status, json: body) } else { exchange.respond(status) }
       guard exchange.method != "GET" else { return }
-      host.lifecycle.proxies.hasChanged = true
+      host.lifecycle.changedProxyHosts.insert(host.index)
       let words = ["Toxiproxy:", exchange.method, "/" + exchange.path.joined(separator: "/"), exchange.json?.json]
       host.note(words.compactMap(\.self).joined(separator: " "))
     } catch {
@@ -107,12 +101,7 @@ final class Toxiproxy: HostTask {
       let created = try all.map { settings throws(Failure) in try replace(settings, on: host).json }
       return (.created, .map(["proxies": .list(created)]))
     case ("POST", ["reset"]):
-      for proxy in proxies {
-        var settings = proxy.settings
-        settings.isEnabled = true
-        try proxy.update(to: settings, on: host)
-        proxy.setToxics([], at: host.clock)
-      }
+      try reset(on: host)
       return (.noContent, nil)
     default: break
     }
@@ -124,6 +113,29 @@ final class Toxiproxy: HostTask {
     }
     return path.count == 2
       ? try route(exchange, to: proxy, on: host) : try route(exchange, toToxicsOf: proxy, at: host.clock)
+  }
+
+  private func reset(on host: MachineHost) throws(Failure) {
+    for proxy in proxies {
+      var settings = proxy.settings
+      settings.isEnabled = true
+      try proxy.update(to: settings, on: host)
+      proxy.setToxics([], at: host.clock)
+    }
+  }
+
+  /// Ends the faults that tests have left behind, so that the nodes can recover.
+  private func heal(on host: MachineHost) {
+    do {
+      for settings in exchange(&missedProxies, with: [])
+      where !proxies.contains(where: { $0.settings.name == settings.name || $0.settings.listen == settings.listen })
+      {
+        _ = try replace(settings, on: host)
+      }
+      try reset(on: host)
+    } catch {
+      host.note("Toxiproxy cannot restore a proxy: \(error.message)")
+    }
   }
 
   /// Creates a proxy, unless one with the same name and addresses exists.
@@ -149,6 +161,7 @@ final class Toxiproxy: HostTask {
     case "POST", "PATCH":
       try proxy.update(to: Proxy.Settings(Fields(exchange.json), over: proxy.settings), on: host)
     case "DELETE":
+      if proxy.isUsedByNodes { missedProxies.insert(proxy.settings, at: 0) }
       remove(proxy, on: host)
       return (.noContent, nil)
     default: throw Failure(.methodNotAllowed, "method not allowed")

@@ -20,7 +20,7 @@ struct CatchUpCheck {
   }
 
   enum Result {
-    case caughtUp(String)
+    case caughtUp(String, Evidence)
     case failed(String, clues: [Clue])
     case unknown(String)
   }
@@ -92,7 +92,7 @@ struct CatchUpCheck {
   }
 
   /// Decides the result once all of `present` have caught up, or `limit` has passed since the first call.
-  mutating func poll(_ present: [Int], at now: Instant, limit: Nanoseconds) {
+  mutating func poll(_ present: [Int], at now: Instant, limit: (_ firstCall: Instant) -> Nanoseconds) {
     guard result == nil else { return }
     if let invalidText {
       return result = .unknown("found '\(invalidText)' as the value '\(value)'; expected a number")
@@ -104,7 +104,11 @@ struct CatchUpCheck {
       return result = .unknown("fewer than two nodes reported '\(value)' since their last start")
     }
     let lagging = members.filter { $0.position.map { $0.number < target.number } ?? true }
-    guard let first = lagging.first else { return result = .caughtUp("all nodes reached \(value) \(target.text)") }
+    guard let first = lagging.first else {
+      let positions = present.filter { nodes[$0]?.position != nil }.map { Evidence.Observation(of: $0, at: now) }
+      return result = .caughtUp("all nodes reached \(value) \(target.text)", Evidence(.values, positions))
+    }
+    let limit = limit(target.since)
     guard now - target.since >= limit else { return }
     guard let node = lagging.first(where: { $0.position != nil }), let position = node.position else {
       return result = .unknown("\(first.name) did not report '\(value)' since its last start")

@@ -1,5 +1,6 @@
 import FaultlineEngine
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineTelemetry
 
@@ -12,10 +13,10 @@ struct ValueObservation {
   /// The values that an output line last reported.
   let logged: [String: String]
 
+  var observation: Evidence.Observation { Evidence.Observation(of: node, at: at) }
   var origin: String { "\(name) at \(HumanFormat.moment(at.nanoseconds))" }
 }
 
-/// A violated rule. Its ID is formed from `invariant` and the first quoted word of `detail`.
 struct ValueViolation {
   let invariant: StaticText
   let detail: String
@@ -24,7 +25,7 @@ struct ValueViolation {
 
 /// What the reports of a run have shown about one rule that was not violated.
 enum ValueEvidence {
-  case shown(String)
+  case shown(String, Evidence)
   case lacking(String)
 }
 
@@ -45,7 +46,7 @@ extension ValueCheck {
 /// Election safety: at most one node leads in a term (Raft paper, figure 3).
 struct OneLeaderCheck: ValueCheck {
   let names = [ValueName.term, ValueName.role]
-  private var leaders: [String: (node: Int, origin: String)] = [:]
+  private var leaders: [String: (node: Int, origin: String, at: Instant)] = [:]
 
   mutating func observe(_ observation: ValueObservation) -> ValueViolation? {
     let report = observation.report
@@ -53,7 +54,7 @@ struct OneLeaderCheck: ValueCheck {
     // role may be older than a logged term.
     let term = report.values[ValueName.term] ?? (report.isPolled ? nil : observation.logged[ValueName.term])
     guard report.claimsLeadership == true, let term else { return nil }
-    let first = leaders[term] ?? (observation.node, observation.origin)
+    let first = leaders[term] ?? (observation.node, observation.origin, observation.at)
     leaders[term] = first
     guard first.node != observation.node else { return nil }
     return ValueViolation(
@@ -63,7 +64,9 @@ struct OneLeaderCheck: ValueCheck {
 
   var evidence: ValueEvidence {
     guard leaders.isEmpty else {
-      return .shown("one leader in each of \(HumanFormat.count(UInt64(leaders.count), "term"))")
+      let claims = leaders.values.map { Evidence.Observation(of: $0.node, at: $0.at) }
+      return .shown(
+        "one leader in each of \(HumanFormat.count(UInt64(leaders.count), "term"))", Evidence(.values, claims))
     }
     return .lacking(
       "no node reported the role 'leader' with its term; take both from output lines or from one command, and use "
@@ -75,8 +78,10 @@ struct AgreementCheck: ValueCheck {
   private let value: String
   private let keys: [String]
   private let isSingleNode: Bool
-  private var firstReports: [[String]: (text: String, node: Int, origin: String)] = [:]
+  private var firstReports: [[String]: (text: String, node: Int, origin: String, at: Instant)] = [:]
   private var comparedKeys: Set<[String]> = []
+  /// The reports that were compared with that of another node.
+  private var compared: [Evidence.Observation] = []
 
   init(_ value: String, keys: [String], isSingleNode: Bool) {
     self.value = value
@@ -91,10 +96,14 @@ struct AgreementCheck: ValueCheck {
     let key = keys.compactMap { observation.report.values[$0] }
     guard let text = observation.report.values[value], key.count == keys.count else { return nil }
     guard let first = firstReports[key] else {
-      firstReports[key] = (text, observation.node, observation.origin)
+      firstReports[key] = (text, observation.node, observation.origin, observation.at)
+      if isSingleNode { compared.append(observation.observation) }
       return nil
     }
-    if first.node != observation.node { comparedKeys.insert(key) }
+    if first.node != observation.node, comparedKeys.insert(key).inserted {
+      compared.append(Evidence.Observation(of: first.node, at: first.at))
+    }
+    if comparedKeys.contains(key) || isSingleNode { compared.append(observation.observation) }
     guard first.text != text else { return nil }
     let place = zip(keys, key).map { "\($0) \($1)" }.listed
     return ValueViolation(
@@ -111,7 +120,8 @@ struct AgreementCheck: ValueCheck {
     guard !comparedKeys.isEmpty || isSingleNode else {
       return .lacking("no two nodes reported '\(value)' for the same \(keys.listed)")
     }
-    return .shown("\(value) agreed for \(HumanFormat.count(UInt64(comparedKeys.count), "value")) of \(keys.listed)")
+    let detail = "\(value) agreed for \(HumanFormat.count(UInt64(comparedKeys.count), "value")) of \(keys.listed)"
+    return .shown(detail, Evidence(.values, compared, after: [.lastFault, .restarts]))
   }
 }
 
@@ -122,11 +132,14 @@ struct MonotonicCheck: ValueCheck {
   /// Whether the rule says nothing unless a node has reported the value twice.
   private var needsComparison: Bool
   private var invalidText: String?
+  private var reports: [Evidence.Observation] = []
+  private let scopes: [Evidence.Scope]
 
   init(_ value: String, isDurable: Bool, needsComparison: Bool) {
     self.value = value
     self.needsComparison = needsComparison
     self.isDurable = isDurable
+    scopes = isDurable || needsComparison ? [.restarts] : []
   }
 
   var names: [String] { [value] }
@@ -141,6 +154,7 @@ struct MonotonicCheck: ValueCheck {
       invalidText = invalidText ?? text
       return nil
     }
+    reports.append(observation.observation)
     if highest[observation.node] != nil { needsComparison = false }
     guard let old = highest.updateValue((number, text, observation.at, false), forKey: observation.node),
       number < old.number
@@ -153,7 +167,8 @@ struct MonotonicCheck: ValueCheck {
 
   var evidence: ValueEvidence {
     if let invalidText { return .lacking("found '\(invalidText)' as the value '\(value)'; expected a number") }
-    return needsComparison ? .lacking("no node reported '\(value)' twice") : .shown("\(value) never fell")
+    guard !needsComparison else { return .lacking("no node reported '\(value)' twice") }
+    return .shown("\(value) never fell", Evidence(.values, reports, after: scopes))
   }
 }
 

@@ -43,7 +43,7 @@ final class ValueMonitor {
     switch invariant.kind {
     case .agree: rules.checks = [AgreementCheck(invariant.value, keys: invariant.keys, isSingleNode: isSingleNode)]
     case .monotonic: rules.checks = [monotonic(invariant.value)]
-    case .catchUp: rules.catchUps = [CatchUpCheck(invariant.value, work: invariant.work)]
+    case .converges: rules.catchUps = [CatchUpCheck(invariant.value, work: invariant.work)]
     case .consensus:
       rules.checks = [OneLeaderCheck(), monotonic(ValueName.term), monotonic(ValueName.commit)]
       rules.optionalChecks = [
@@ -108,39 +108,38 @@ final class ValueMonitor {
 
   /// Returns false while a node may still catch up.
   ///
-  /// - Parameter limit: the time to wait, unless an expectation has its own.
-  func haveNodesCaughtUp(_ nodes: [Int], at now: Instant, limit: Nanoseconds) -> Bool {
+  /// - Parameter limit: returns the length of a wait that begins at a time, unless an expectation has its own.
+  func haveNodesCaughtUp(_ nodes: [Int], at now: Instant, limit: (Instant) -> Nanoseconds) -> Bool {
     for index in rules.indices {
-      let limit = rules[index].invariant.within ?? limit
-      rules[index].catchUps.changeEach { $0.poll(nodes, at: now, limit: limit) }
+      let within = rules[index].invariant.within
+      rules[index].catchUps.changeEach { check in check.poll(nodes, at: now) { within ?? limit($0) } }
     }
     let results = rules.flatMap(\.catchUps).map(\.result)
     return results.allSatisfy { $0 != nil } || results.contains { if case .failed = $0 { true } else { false } }
   }
 
-  // MARK: Findings
+  // MARK: Results
 
-  var findings: [NodeInvariant: Finding] {
-    Dictionary(uniqueKeysWithValues: rules.map { ($0.invariant, finding(of: $0)) })
+  var results: [NodeInvariant: CheckResult] {
+    Dictionary(uniqueKeysWithValues: rules.map { ($0.invariant, result(of: $0)) })
   }
 
-  private func finding(of rules: Rules) -> Finding {
-    let name = rules.invariant.kind.rawValue
-    if let violation = rules.violation {
-      var finding = Finding(name: name, outcome: .violated, detail: "\(violation.invariant) was violated")
-      finding.invariant = violation.invariant.description
-      finding.symptom = Symptom(violation.invariant.description, violation.clues)
-      return finding
-    }
+  private func result(of rules: Rules) -> CheckResult {
+    if let violation = rules.violation { return .violatedInvariant(violation.invariant, clues: violation.clues) }
     for case .failed(let detail, let clues) in rules.catchUps.compactMap(\.result) {
-      return Finding(violated: name, detail: detail, clues: clues)
+      return .violated(detail, clues: clues)
     }
-    let evidence = evidence(of: rules)
-    for case .lacking(let reason) in evidence {
-      return Finding(name: name, outcome: .inconclusive, detail: "not checked: \(reason)")
+    var details: [String] = []
+    var evidence: [Evidence] = []
+    for each in self.evidence(of: rules) {
+      switch each {
+      case .lacking(let reason): return .inconclusive("not checked: \(reason)")
+      case .shown(let detail, let observations):
+        details.append(detail)
+        evidence.append(observations)
+      }
     }
-    let shown = evidence.compactMap { if case .shown(let text) = $0 { text } else { nil } }
-    return Finding(name: name, outcome: .passed, detail: shown.joined(separator: "; "))
+    return .held(details.joined(separator: "; "), evidence[0], more: Array(evidence.dropFirst()))
   }
 
   private func evidence(of rules: Rules) -> [ValueEvidence] {
@@ -152,7 +151,7 @@ final class ValueMonitor {
     return absent.map(ValueEvidence.lacking) + checks.map(\.evidence)
       + catchUps.map { check in
         switch check.result {
-        case .caughtUp(let text): .shown(text)
+        case .caughtUp(let text, let evidence): .shown(text, evidence)
         case .unknown(let reason), .failed(let reason, _): .lacking(reason)
         case nil: .lacking("the cluster did not recover, so its nodes were not compared")
         }

@@ -71,23 +71,21 @@ package struct LiveRun: Sendable {
       all == 0
       ? ""
       : "; \(HumanFormat.count(UInt64(all), "kill")) of a running program, \(HumanFormat.count(UInt64(duringSync))) during a write"
-    var findings = [
-      Finding(
-        name: "processes", outcome: cluster.failures.isEmpty ? .passed : .violated,
-        detail: cluster.failures.first ?? "no unexpected exits" + kills)
-    ]
+    let watched = run.scenario.cluster.nodes.indices.map {
+      Evidence.Observation(of: $0, at: replayed.simulation.now)
+    }
+    let exits = cluster.failures.first.map { CheckResult.violated($0) }
+    var findings = [Finding("processes", exits ?? .held("no unexpected exits" + kills, Evidence(.nodes, watched)))]
     if !live.omissions.isEmpty {
       findings.append(
-        Finding(
-          name: "left_out", outcome: .inconclusive,
-          detail: "the run had no " + live.omissions.joined(separator: "; no ")))
+        Finding(inconclusive: "left_out", "the run had no " + live.omissions.joined(separator: "; no ")))
     }
     guard var result = run.evaluate(replayed, adding: findings) else { throw Run.Interrupted() }
     // Bounds such as a minimum number of elections may depend on the omitted faults.
     for index in result.findings.indices
     where !live.omissions.isEmpty && result.findings[index].outcome == .violated {
       if Scenario.measures.contains(where: { result.findings[index].name.hasPrefix($0.name) }) {
-        result.findings[index].outcome = .inconclusive
+        result.findings[index] = Finding(inconclusive: result.findings[index].name, result.findings[index].detail)
       }
     }
     return (result, replayed.simulation.eventTrace())

@@ -27,7 +27,7 @@ package struct Baselines {
         ClientRequest.all(in: $0.history, nodes: mesh.topology.nodes)
       }
     }
-    let expectsHealing = scenario.expectations.contains { if case .heals = $0 { true } else { false } }
+    let expectsHealing = scenario.expectations.contains { if case .recoversDuring = $0 { true } else { false } }
     if expectsHealing || mesh.scoring.needsBaseline(in: scenario) {
       let own = unremediatedHistory.map { ClientRequest.all(in: $0, nodes: mesh.topology.nodes) }
       guard let requests = own ?? requests(scenario) else { return nil }

@@ -39,6 +39,7 @@ struct GroupObserver: Sendable {
       down.remove(node)
       group.observe(program.serverStatus, of: node, at: now)
     }
+    group.observe(commit: program.serverStatus.commit, of: process, at: now)
     guard checker.safety.hasNewConfiguration || program.isHealingStep else { return }
     recordContact(input, process: process, checker)
     for output in program.healingEvents {

@@ -1,4 +1,4 @@
-import FaultlineHTML
+import FaultlineReferenceExperiments
 import Foundation
 import FoundationXML
 import Testing

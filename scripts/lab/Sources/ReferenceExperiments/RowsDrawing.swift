@@ -1,3 +1,5 @@
+import FaultlineHTML
+
 /// A dot plot with one row per case, showing the measured values, the expected value and the tolerance band.
 package struct RowsDrawing {
   /// One row of the plot: its name, a labeled measurement for each seed range, and the expected value, if any.

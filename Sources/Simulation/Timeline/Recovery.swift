@@ -1,0 +1,356 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+/// Unexpected errors that no clean window separates. Unlike an outage, a disruption may include successes.
+package struct Disruption: Sendable {
+  /// The errors in the order of their invocation; never empty.
+  package fileprivate(set) var errors: [Attempt]
+  /// The number of successes in a row before the first error, and the most between two errors.
+  fileprivate let successesBefore: Int
+  fileprivate var longestStreak = 0
+
+  package var start: Instant { errors[0].invoked }
+  package var lastError: Attempt { errors[errors.count - 1] }
+  /// An attempt can time out long after the system has returned, so only its invocation proves a disruption.
+  package var provenLength: Nanoseconds { lastError.invoked - start }
+}
+
+extension Timeline {
+  /// Groups the unexpected errors into disruptions, each of which ends with `successes` attempts without one.
+  package func disruptions(tolerating tolerance: Tolerance, endingAfter successes: Int) -> [Disruption] {
+    let ordered = attempts.filter { $0.outcome != nil }.sorted { $0.invoked < $1.invoked }
+    return Self.split(ordered, tolerance.unexpectedErrors(among: ordered), endingAfter: successes).disruptions
+  }
+
+  /// - Returns: the disruptions, and the index of the first attempt after the last one.
+  fileprivate static func split(_ attempts: [Attempt], _ isError: [Bool], endingAfter successes: Int) -> (
+    disruptions: [Disruption], end: Int
+  ) {
+    var disruptions: [Disruption] = []
+    var streak = 0
+    var end = 0
+    for (index, attempt) in attempts.enumerated() {
+      guard isError[index] else {
+        if attempt.origin != .probe { streak += 1 }
+        continue
+      }
+      if let last = disruptions.indices.last, streak < successes {
+        disruptions[last].errors.append(attempt)
+        disruptions[last].longestStreak = max(disruptions[last].longestStreak, streak)
+      } else {
+        disruptions.append(Disruption(errors: [attempt], successesBefore: streak))
+      }
+      streak = 0
+      end = index + 1
+    }
+    return (disruptions, end)
+  }
+}
+
+/// How the attempts have fared since the last fault ended.
+///
+/// The system has recovered when the workload runs as it does without faults, and keeps doing so. The evidence is a
+/// *clean window*: the attempts since the last unexpected error. It must be too long for a lucky streak, and must have
+/// a success for each part of the system.
+package struct Recovery: Sendable {
+  /// With 10 % errors, 50 attempts in a row succeed with a probability of 0.5 %.
+  package static let minAttempts = 50
+  /// The longer a system is watched, the longer its lucky streaks get. A window must therefore be this many times as
+  /// long as each earlier streak, or else twice as long as everything since the heal.
+  private static let streakFactor = 5
+  /// A subject that gets none of this many attempts is no longer used by the workload.
+  package static let attemptsUntilUnused = 300
+  /// The share of the errors that some subjects must account for to be named as the cause.
+  private static let minExplainedShare = 0.9
+
+  /// A client's way to one server, which usually is one connection.
+  private struct Route: Hashable {
+    let client: Int
+    let server: String?
+
+    init(_ attempt: Attempt) { (client, server) = (attempt.client, attempt.server) }
+  }
+
+  package let heal: Instant
+  private let timeline: Timeline
+  private let tolerance: Tolerance
+  /// The completed attempts since the heal, in the order of their invocation.
+  private let attempts: [Attempt]
+  private let disruptions: [Disruption]
+  private let windowStart: Int
+  /// The unexpected errors on routes that had already worked again.
+  private var partialErrors: [Attempt] = []
+  /// The unexpected errors of the first attempt on each route, which belong to no disruption.
+  private var firstErrors: [Attempt] = []
+
+  /// - Parameter heal: the time at which the last fault ended.
+  package init(_ whole: Timeline, since heal: Instant, tolerating tolerance: Tolerance = Tolerance()) {
+    self.heal = heal
+    self.tolerance = tolerance
+    timeline = whole.filter { $0.origin != .auxiliary && !$0.isLocal }
+    attempts = timeline.attempts.filter { $0.invoked >= heal && $0.outcome != nil }.sorted {
+      $0.invoked < $1.invoked
+    }
+    var isError = attempts.map(\.hasFailed)
+    if isError.contains(true) {
+      isError = tolerance.unexpectedErrors(among: attempts)
+      var hasServed: [Route: Bool] = [:]
+      for (index, attempt) in attempts.enumerated() {
+        let route = Route(attempt)
+        // A client notices a connection that a fault has broken only when it next uses it, which may be much later.
+        if hasServed[route] == nil, exchange(&isError[index], with: false) { firstErrors.append(attempt) }
+        if isError[index], hasServed[route] == true { partialErrors.append(attempt) }
+        hasServed[route] = hasServed[route] == true || attempt.isServed
+      }
+    }
+    (disruptions, windowStart) = Timeline.split(attempts, isError, endingAfter: Self.minAttempts)
+  }
+
+  /// The last unexpected error; nil if there was none.
+  package var lastError: Attempt? { disruptions.last?.lastError }
+
+  /// Whether a route failed although it had worked since the heal. A server that is merely down does not do that.
+  package var isPartial: Bool { !partialErrors.isEmpty }
+
+  /// The share of the attempts since the heal that were unexpected errors.
+  package var errorRate: Double {
+    Double(disruptions.reduce(0) { $0 + $1.errors.count }) / Double(max(1, attempts.count))
+  }
+
+  /// The errors that the faults have left behind; nil if a clean window followed the heal.
+  private var aftermath: Disruption? {
+    disruptions.first.flatMap { $0.successesBefore < Self.minAttempts ? $0 : nil }
+  }
+
+  /// All errors after the first clean window; nil if there are none.
+  package var relapse: Disruption? {
+    let later = disruptions.dropFirst(aftermath == nil ? 0 : 1)
+    guard var relapse = later.first else { return nil }
+    for next in later.dropFirst() {
+      relapse.errors += next.errors
+      relapse.longestStreak = max(relapse.longestStreak, next.successesBefore, next.longestStreak)
+    }
+    return relapse
+  }
+
+  // MARK: The clean window
+
+  /// The attempts of the workload since the last unexpected error.
+  package var window: [Attempt] { attempts[windowStart...].filter { $0.origin != .probe } }
+
+  /// The attempts without an outcome, the oldest first.
+  package var pending: [Attempt] {
+    timeline.attempts.filter { $0.outcome == nil }.sorted { $0.invoked < $1.invoked }
+  }
+
+  private func attemptsToRuleOutLuck(afterStreaksOf longest: Int) -> Int {
+    min(Self.streakFactor * longest, 2 * windowStart)
+  }
+
+  /// Returns how many more attempts the window needs. Those that began after a pending one do not count yet.
+  package func missingAttempts(atLeast minimum: Int = minAttempts) -> Int {
+    let longest = disruptions.map { max($0.successesBefore, $0.longestStreak) }.max() ?? 0
+    let needed = max(minimum, tolerance.minAttempts, attemptsToRuleOutLuck(afterStreaksOf: longest))
+    let firstPending = pending.first?.invoked ?? .never
+    return max(0, needed - window.count { $0.invoked < firstPending })
+  }
+
+  /// Whether the window is too short to tell that the last disruption has ended. Unlike `missingAttempts`, this asks
+  /// for no minimum, and suits runs that cannot be extended.
+  package var mayBeLuckyStreak: Bool {
+    window.count < attemptsToRuleOutLuck(afterStreaksOf: (relapse ?? aftermath)?.longestStreak ?? 0)
+  }
+
+  // MARK: Coverage
+
+  /// A subject that still needs a success.
+  package struct Gap: Sendable {
+    package let subject: Subject
+    /// The subject's last attempt, if that was an unexpected error or a refusal.
+    package let lastFailure: Attempt?
+  }
+
+  private static let coveredDimensions: [Subject.Dimension] = [.server, .kind, .client]
+
+  /// Returns the subjects that have failed since the heal, and have not been served after that. A key counts only if
+  /// its route had worked again, because an outage hits more keys than a window could revisit.
+  package var failing: [Gap] {
+    let errors = (firstErrors + disruptions.flatMap(\.errors)).sorted { $0.invoked < $1.invoked }
+    guard !errors.isEmpty else { return [] }
+    var lastServed: [Subject: Instant] = [:]
+    for attempt in attempts where attempt.isServed {
+      for dimension in Self.coveredDimensions + [.key] {
+        if let subject = attempt.subject(dimension) { lastServed[subject] = attempt.invoked }
+      }
+    }
+    let groups = Self.coveredDimensions.flatMap { errors.grouped(by: $0) } + partialErrors.grouped(by: .key)
+    let used = subjectsInUse
+    return groups.compactMap { subject, errors in
+      let error = errors[errors.count - 1]
+      guard lastServed[subject].map({ $0 < error.invoked }) ?? true else { return nil }
+      // A client may move on to other servers and keys. It cannot do without a kind of operation.
+      switch subject {
+      case .server, .key: guard used?.contains(subject) ?? true else { return nil }
+      default: break
+      }
+      return Gap(subject: subject, lastFailure: error)
+    }
+  }
+
+  /// Returns the failing subjects, and those that have worked at some time, but not within the window.
+  ///
+  /// - Parameter start: returns the time from which a success counts.
+  package func gaps(since start: (Attempt.Origin) -> Instant = { _ in .zero }) -> [Gap] {
+    let failing = failing
+    let used = subjectsInUse
+    let windowStart = window.first?.invoked ?? .never
+    let regular = timeline.attempts.filter { $0.origin != .probe && $0.isServed }
+    let unproven = Self.coveredDimensions.flatMap { dimension in
+      regular.grouped(by: dimension).compactMap { subject, served -> Gap? in
+        // A refusal shows that a server is up, but not that this kind of operation can succeed.
+        let successes = dimension == .kind ? served.filter { !$0.isRefused } : served
+        let first = max(start(served[0].origin), windowStart)
+        let isHealthCheck = served[0].origin == .healthCheck
+        guard let last = successes.map(\.invoked).max(), last < first,
+          isHealthCheck || used?.contains(subject) ?? true
+        else { return nil }
+        return Gap(subject: subject, lastFailure: served.last { $0.isRefused && $0.invoked >= first })
+      }
+    }
+    // A few errors of a rarely used key fit into any tolerance.
+    let deadKeys = attempts.grouped(by: .key).compactMap { subject, attempts -> Gap? in
+      let isDead = attempts.count >= Timeline.minErrorsOfUnserved && attempts.allSatisfy(\.hasFailed)
+      return isDead && tolerance.minAttempts > 0 && used?.contains(subject) ?? true
+        ? Gap(subject: subject, lastFailure: attempts.last) : nil
+    }
+    return failing + (unproven + deadKeys).filter { gap in !failing.contains { $0.subject == gap.subject } }
+  }
+
+  /// The subjects of the latest attempts; nil if the window is too short to tell which ones are still in use.
+  private var subjectsInUse: Set<Subject>? {
+    let latest = window.suffix(Self.attemptsUntilUnused)
+    guard latest.count == Self.attemptsUntilUnused else { return nil }
+    return Set(latest.flatMap { attempt in Subject.Dimension.allCases.compactMap(attempt.subject) })
+  }
+
+  // MARK: Diagnosis
+
+  /// What keeps failing.
+  package struct Diagnosis: Sendable {
+    package enum Extent: Sendable {
+      case everything
+      case subject(Subject)
+      /// The errors spare no particular subject.
+      case share(errors: Int, attempts: Int)
+    }
+
+    package let extent: Extent
+    /// The invocation of the last attempt that the failing part served; nil if it never served one.
+    package let lastSuccess: Instant?
+    package let lastError: Attempt
+
+    /// Whether something that had worked has stopped working altogether.
+    package var isAboutLostService: Bool { if case .share = extent { false } else { lastSuccess != nil } }
+
+    /// Says what failed, such as `no operation on n2 succeeded in 5 min without a fault`.
+    package func phrase(_ names: [String], after time: String) -> String {
+      switch extent {
+      case .everything: "no operation succeeded in \(time) without a fault"
+      case .subject(let subject): "no \(subject.phrase(names)) succeeded in \(time) without a fault"
+      case .share(let errors, let attempts):
+        "\(HumanFormat.count(UInt64(errors))) of the last \(HumanFormat.count(UInt64(attempts), "attempt")) "
+          + "failed, after \(time) without a fault"
+      }
+    }
+
+    /// What tells this failure from others.
+    package func clues(_ names: [String]) -> [Clue] {
+      let node = lastError.kind.node.map { [Clue.node(names[$0]), .kind("health-check")] } ?? []
+      let isPartial = if case .share = extent { true } else { false }
+      return node + (isPartial ? [.kind("partly")] : []) + (lastError.error?.clues ?? [])
+    }
+  }
+
+  /// Explains the errors in the later half of the time from the heal to the last one; nil if there are none.
+  package var diagnosis: Diagnosis? {
+    guard let end = lastError?.invoked else { return nil }
+    let middle = heal + (end - heal) / 2
+    let all = disruptions.flatMap(\.errors).filter { $0.invoked >= middle }
+    // The check of a node reports its failed health checks, which must not hide the errors of the clients.
+    let errors = all.allSatisfy { $0.origin == .healthCheck } ? all : all.filter { $0.origin != .healthCheck }
+    let lastError = errors[errors.count - 1]
+    let recent = attempts.filter { $0.invoked >= middle && $0.invoked <= end }
+    func diagnosis(_ extent: Diagnosis.Extent, _ error: Attempt, of isPart: (Attempt) -> Bool) -> Diagnosis {
+      let successes = timeline.attempts.filter { $0.isServed && isPart($0) }
+      return Diagnosis(extent: extent, lastSuccess: successes.map(\.invoked).max(), lastError: error)
+    }
+    let operations = recent.filter { $0.origin != .healthCheck }
+    if lastError.origin != .healthCheck, !operations.contains(where: \.isServed) {
+      return diagnosis(.everything, lastError) { $0.origin != .healthCheck }
+    }
+    for dimension in Subject.Dimension.allCases {
+      let served = Set(recent.filter(\.isServed).compactMap { $0.subject(dimension) })
+      let dead = errors.grouped(by: dimension).filter { !served.contains($0.subject) }
+      let explained = dead.reduce(0) { $0 + $1.attempts.count }
+      guard Double(explained) >= Self.minExplainedShare * Double(errors.count), let (subject, own) = dead.first
+      else { continue }
+      return diagnosis(.subject(subject), own[own.count - 1]) { $0.subject(dimension) == subject }
+    }
+    return diagnosis(.share(errors: recent.count(where: \.hasFailed), attempts: recent.count), lastError) { _ in
+      true
+    }
+  }
+
+  // MARK: Recovery time
+
+  /// The time from the heal to the first success after the errors that the faults have left behind.
+  package struct Time: Sendable {
+    /// The class of the attempts; see `Attempt.operationClass`.
+    package let name: StaticText
+    package let hasRecovered: Bool
+    package let lastError: FailureReason?
+    /// The heal, or the first request after it if only first attempts failed.
+    package let since: Instant
+    /// The time from `since` to the success, or to the last failure if there was none.
+    package let time: Nanoseconds
+    /// The bounds of the true recovery time, which allow for the time in which clients were idle.
+    package let lower, upper: Nanoseconds
+  }
+
+  /// The recovery time of each class that was attempted since the heal.
+  package var times: [Time] {
+    let errors = aftermath?.errors ?? []
+    let served = attempts.first(where: \.isServed)
+    return timeline.filter { $0.ended > heal }.classes.compactMap { name, attempts in
+      guard let first = attempts.first(where: { $0.invoked >= heal }) else { return nil }
+      // After a workload has stopped, Faultline decides when each class is tried again.
+      let isDelayed = first.invoked >= timeline.workload.upperBound && served?.ended ?? .never <= first.invoked
+      let lastError = errors.last { $0.operationClass == name }
+      return isDelayed && lastError == nil ? nil : time(of: attempts, named: name, after: lastError)
+    }
+  }
+
+  /// - Parameter attempts: the attempts of one class that ended after the heal, in that order.
+  private func time(of attempts: [Attempt], named name: StaticText, after lastError: Attempt?) -> Time {
+    // An attempt that was invoked before the heal may also have taken effect before it.
+    let success = attempts.firstIndex { $0.isServed && $0.invoked >= lastError?.invoked ?? heal }
+    let last = success ?? attempts.firstIndex { $0.outcome == nil } ?? attempts.count - 1
+    let call = max(heal, attempts[last...].map(\.invoked).min() ?? heal)
+    let total = attempts[last].ended - heal
+    let failures = attempts[...last].filter(\.hasFailed)
+    guard let failure = failures.last ?? lastError else {
+      let time = attempts[last].ended - call
+      return Time(
+        name: name, hasRecovered: success != nil, lastError: nil, since: call, time: time, lower: time,
+        upper: time + Timeline.idle(from: heal, to: call))
+    }
+    // The failure of a first attempt does not show that the system was down before it.
+    let firstCall = failures.map(\.invoked).min() ?? heal
+    let delay = lastError == nil ? Timeline.idle(from: heal, to: firstCall) : .zero
+    let lower = total - delay - Timeline.idle(from: max(failure.ended, lastError?.invoked ?? .zero), to: call)
+    return Time(
+      name: name, hasRecovered: success != nil, lastError: failure.error, since: heal + delay,
+      time: success == nil ? lower : total - delay, lower: lower, upper: total)
+  }
+}

@@ -1,0 +1,166 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+import FaultlineTimeline
+import Foundation
+import Testing
+
+@Suite("Recovery of generated systems")
+struct GeneratedRecoveryTests {
+  /// The number of systems for each of the four properties.
+  private static let count = ProcessInfo.processInfo.environment["FAULTLINE_TESTS"] == "all" ? 25_000 : 200
+
+  private func share(_ name: String, where holds: (inout GeneratedSystem) -> Bool) -> Double {
+    let hits = (1...Self.count).count { seed in
+      var system = GeneratedSystem(seed: seed)
+      return holds(&system)
+    }
+    print("\(name): \(hits) of \(Self.count)")
+    return Double(hits) / Double(Self.count)
+  }
+
+  @Test("A lasting defect rarely passes, whatever it affects")
+  func defects() {
+    let passes = share("defects that pass") { system in
+      system.drawDefect()
+      return system.settle() != nil
+    }
+    #expect(passes < 0.02)
+  }
+
+  @Test("A slow but real recovery always passes, and its measured time is never too long")
+  func slowRecoveries() {
+    let wrong = share("recoveries that are misjudged") { system in
+      system.drawDowntimes()
+      guard let recovery = system.settle() else { return true }
+      let lastError = recovery.lastError?.invoked ?? GeneratedSystem.heal
+      return lastError > GeneratedSystem.heal + system.downtimes.reduce(.zero, max)
+    }
+    #expect(wrong == 0)
+  }
+
+  @Test("Errors at the rate of the baseline are tolerated")
+  func baselineErrors() {
+    let failures = share("flaky systems that fail") { system in
+      system.drawBaselineErrors()
+      return system.settle(within: .seconds(300)) == nil
+    }
+    #expect(failures < 0.01)
+  }
+
+  @Test("Errors in the baseline do not hide a rate that is 30 points higher")
+  func defectsAmongErrors() {
+    let passes = share("defects that pass in flaky systems") { system in
+      system.drawBaselineErrors()
+      repeat { system.drawDefect() } while system.defect?.scope != .all || system.defect?.percent ?? 0 < 45
+      return system.settle() != nil
+    }
+    #expect(passes < 0.02)
+  }
+
+  @Test("The sabotaged server has the first defects of the generator")
+  func sabotage() throws {
+    let defects = (1...40 as ClosedRange<UInt64>).map { seed in
+      var dice = Dice(state: seed)
+      return Defect(&dice)
+    }
+    let file = URL(fileURLWithPath: #filePath + "/../../../Sabotage/defects.json").standardized
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = .sortedKeys
+    let lines = try defects.map { String(decoding: try encoder.encode($0), as: UTF8.self) }
+    let expected = "[\n" + lines.joined(separator: ",\n") + "\n]\n"
+    #expect(
+      (try? String(contentsOf: file, encoding: .utf8)) == expected, "write this into \(file.path):\n\(expected)")
+  }
+}
+
+@Suite("Recovery")
+struct RecoveryTests {
+  /// Builds a timeline with one attempt every 100 ms from a string such as `..x.r`: a success, an error or a refusal.
+  private func timeline(_ outcomes: String, change: (inout Attempt, _ number: Int) -> Void = { _, _ in })
+    -> Timeline
+  {
+    let attempts = outcomes.enumerated().map { number, outcome in
+      var attempt = Attempt(Attempt.Kind("put"), by: 0, at: .zero + .milliseconds(100) * Int64(number))
+      attempt.ended = attempt.invoked + .milliseconds(99)
+      attempt.outcome = outcome == "." ? .ok : outcome == "?" ? nil : .fail
+      attempt.isRefused = outcome == "r"
+      change(&attempt, number)
+      return attempt
+    }
+    return Timeline(attempts, workload: .zero..<Instant.never)
+  }
+
+  private func successes(_ count: Int) -> String { String(repeating: ".", count: count) }
+
+  @Test("After an outage, 50 successes are enough, but after a streak of 20 it takes more")
+  func window() {
+    let outage = String(repeating: "x", count: 500)
+    #expect(Recovery(timeline(outage + successes(49)), since: .zero).missingAttempts() == 1)
+    #expect(Recovery(timeline(outage + successes(20) + "x" + successes(50)), since: .zero).missingAttempts() == 50)
+  }
+
+  @Test("The recovery time ends after the last error, and not at the first success")
+  func time() {
+    let times = Recovery(timeline("xx.xx.xx" + successes(60)), since: .zero).times
+    #expect(times.map(\.time) == [.milliseconds(899)])
+  }
+
+  @Test("Errors after a clean window are a relapse, which does not change the recovery time")
+  func relapse() {
+    let recovery = Recovery(timeline("xx" + successes(60) + "x.x."), since: .zero)
+    #expect(recovery.times.map(\.time) == [.milliseconds(299)])
+    #expect(recovery.relapse?.provenLength == .milliseconds(200))
+  }
+
+  @Test("Successes after an attempt that hangs do not fill the window")
+  func hang() { #expect(Recovery(timeline(".?" + successes(60)), since: .zero).missingAttempts() == 49) }
+
+  @Test("A refusal is no error, but does not show that its kind of operation works")
+  func refusals() {
+    let recovery = Recovery(timeline("." + String(repeating: "r", count: 60)), since: .zero + .milliseconds(50))
+    #expect(recovery.lastError == nil && recovery.missingAttempts() == 0)
+    #expect(recovery.gaps().map(\.subject) == [.kind(.init("put"))])
+  }
+
+  @Test("A replica may keep rejecting writes, even if a failover has made it one")
+  func roles() {
+    func writes(to primary: Int) -> Timeline {
+      timeline(successes(200)) { attempt, number in
+        attempt.client = number % 2
+        attempt.server = "n\(number % 2)"
+        if number % 2 != primary { attempt.outcome = .fail }
+      }
+    }
+    let tolerance = Tolerance(baseline: writes(to: 0))
+    #expect(Recovery(writes(to: 1), since: .zero).lastError != nil)
+    #expect(Recovery(writes(to: 1), since: .zero, tolerating: tolerance).lastError == nil)
+    #expect(Recovery(writes(to: 2), since: .zero, tolerating: tolerance).lastError != nil)
+    let dying = Timeline(
+      writes(to: 0).attempts.prefix(100) + writes(to: 2).attempts.suffix(100), workload: .zero..<Instant.never)
+    #expect(Recovery(dying, since: .zero, tolerating: tolerance).lastError != nil)
+  }
+
+  @Test("The errors of the baseline hide no dead key, and cover a kind of operation that it has hardly tried")
+  func noise() {
+    let noisy = String(repeating: successes(19) + "x", count: 20)
+    let tolerance = Tolerance(baseline: timeline(noisy) { $0.key = .integer(Int64($1 % 37)) })
+    let deadKey = timeline(successes(600)) { attempt, number in
+      attempt.key = .integer(Int64(number % 37))
+      if number % 37 == 5 { attempt.outcome = .fail }
+    }
+    #expect(Recovery(deadKey, since: .zero, tolerating: tolerance).lastError != nil)
+    let deletes = timeline(noisy) { attempt, _ in attempt.kind = .init("delete") }
+    #expect(Recovery(deletes, since: .zero, tolerating: tolerance).lastError == nil)
+  }
+
+  @Test("A baseline that starts late or dies tolerates nothing")
+  func deadBaseline() { #expect(Tolerance(baseline: timeline("xxxx" + successes(20) + "xxxx")) == Tolerance()) }
+
+  @Test("A crash loop ends when the process has run for ten seconds, and twice as long as before")
+  func crashLoops() {
+    let crashes = [100, 9, 17, 40, 90].map { CrashLoop.Crash(at: .zero, uptime: .seconds($0)) }
+    #expect(CrashLoop.all(in: Array(crashes.dropFirst())).map(\.crashes) == [0..<2])
+    #expect(CrashLoop.all(in: [crashes[1], crashes[0]]).isEmpty)
+  }
+}
