@@ -100,7 +100,7 @@ struct HuntFeedbackTests {
       "int pause(void); void f(void) {} int main(void) { return *(unsigned char *)f == 0xCC || pause(); }"
     let workspace = try Workspace(
       "nodes: 1, server: {setup: cc /scenario/a.c, command: ./a.out}", files: ["a.c": source])
-    let result = try workspace.faultline("hunt", "run.yaml", "--runs", "3")
+    let result = try workspace.faultline("hunt", "run.yaml", Self.exitsOnly, "--runs", "3")
     #expect(result.status == 0 && result.errors.contains("falls back to --independent"), "\(result.text)")
   }
 

@@ -68,18 +68,19 @@ struct EtcdClient: OptimisticStore {
   }
 
   private func receiveReply() throws -> Value {
-    try session.receive(on: connection) { (input, isComplete) -> Value? in
+    // A parser that throws consumes nothing, and the next request would get this response again.
+    let reply = try session.receive(on: connection) { (input, isComplete) -> Value? in
       guard let response = HTTPMessage.parse(&input, isComplete: isComplete) else { return nil }
       guard response.status == 200 || response.body.first == UInt8(ascii: "{") else {
         throw ClientError.unknown(.init(quoting: errorSummary(response.start)))
       }
-      let reply = try Self.parse(response.text)
-      guard let error = reply["message"] ?? reply["error"] ?? reply["code"] else { return reply }
-      // A streaming method wraps its error in an object.
-      let reason = FailureReason(quoting: errorSummary((error["message"] ?? error).description))
-      let isRejected = Self.rejections.contains { reason.description.contains($0) }
-      throw isRejected ? ClientError.failed(reason) : ClientError.unknown(reason)
+      return try Self.parse(response.text)
     }
+    guard let error = reply["message"] ?? reply["error"] ?? reply["code"] else { return reply }
+    // A streaming method wraps its error in an object.
+    let reason = FailureReason(quoting: errorSummary((error["message"] ?? error).description))
+    let isRejected = Self.rejections.contains { reason.description.contains($0) }
+    throw isRejected ? ClientError.failed(reason) : ClientError.unknown(reason)
   }
 
   private static func parse(_ text: String) throws -> Value {

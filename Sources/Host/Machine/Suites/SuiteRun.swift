@@ -108,7 +108,9 @@ final class SuiteRun {
     // The command counts as a test if it has reported none, or if their results do not explain how it ended.
     if unfinished.isEmpty, !isExplained(ending) {
       let hasPassed = if case .ended(.exited(0)) = ending { true } else { false }
-      if hasPassed || faults.hasFaultBegun || !host.lifecycle.changedProxyHosts.isEmpty {
+      // A mistake in the command line ends the command. It does not make it hang.
+      let hasHung = if case .killed = ending { true } else { false }
+      if hasPassed || hasHung || faults.hasFaultBegun || !host.lifecycle.changedProxyHosts.isEmpty {
         take(.ended(command, hasPassed ? .passed : .failed, message: hasPassed ? "" : message), on: host)
       } else {
         runnerFailure = message
