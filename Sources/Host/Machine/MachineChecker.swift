@@ -112,7 +112,9 @@ package struct MachineChecker: ProgramChecker {
     let hasStarted = if case .started = input { true } else { host.stepObservations.hasStartedServer }
     if hasStarted {
       host.history.recordServerStart(at: now, clusterReadyAt: readyAt)
-      host.ledger.witness?.observeServerStart(at: now)
+      // A periodic job would turn every write into a read.
+      let isJob = report.exits.last { $0.process == host.index }?.reason == .workDone
+      if !isJob { host.ledger.witness?.observeServerStart(at: now) }
       report.serverStarts[host.index] = now
     }
     let leads = host.role?.status.has(0) == true
@@ -169,7 +171,6 @@ package struct MachineChecker: ProgramChecker {
     callLog?.observeCrash(of: process, at: now)
     groupRecorder?.observeCrash(of: NodeID(UInt32(process)), at: now)
     host?.ledger.loseOperations(of: process, at: now)
-    host?.ledger.witness?.observeCrash()
     maelstrom?.observeCrash(of: process)
   }
 

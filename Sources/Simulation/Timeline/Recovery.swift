@@ -10,6 +10,9 @@ package struct Disruption: Sendable {
   fileprivate let successesBefore: Int
   fileprivate var longestStreak = 0
 
+  /// The number of successes after the last error that are too many for a lucky streak.
+  package var attemptsToEnd: Int { Recovery.streakFactor * longestStreak }
+
   package var start: Instant { errors[0].invoked }
   package var lastError: Attempt { errors[errors.count - 1] }
   /// An attempt can time out long after the system has returned, so only its invocation proves a disruption.
@@ -58,7 +61,7 @@ package struct Recovery: Sendable {
   package static let minAttempts = 50
   /// The longer a system is watched, the longer its lucky streaks get. A window must therefore be this many times as
   /// long as each earlier streak, or else twice as long as everything since the heal.
-  private static let streakFactor = 5
+  fileprivate static let streakFactor = 5
   /// A subject that gets none of this many attempts is no longer used by the workload.
   package static let attemptsUntilUnused = 300
   /// The share of the errors that some subjects must account for to be named as the cause.
@@ -218,13 +221,7 @@ package struct Recovery: Sendable {
         return Gap(subject: subject, lastFailure: served.last { $0.isRefused && $0.invoked >= first })
       }
     }
-    // A few errors of a rarely used key fit into any tolerance.
-    let deadKeys = attempts.grouped(by: .key).compactMap { subject, attempts -> Gap? in
-      let isDead = attempts.count >= Timeline.minErrorsOfUnserved && attempts.allSatisfy(\.hasFailed)
-      return isDead && tolerance.minAttempts > 0 && used?.contains(subject) ?? true
-        ? Gap(subject: subject, lastFailure: attempts.last) : nil
-    }
-    return failing + (unproven + deadKeys).filter { gap in !failing.contains { $0.subject == gap.subject } }
+    return failing + unproven.filter { gap in !failing.contains { $0.subject == gap.subject } }
   }
 
   /// The subjects of the latest attempts; nil if the window is too short to tell which ones are still in use.

@@ -76,7 +76,7 @@ package struct Timeline: Sendable {
     return [Subject.Dimension.server, .kind, .client].flatMap { unserved(completed.grouped(by: $0)) } + improbable
   }
 
-  static let minErrorsOfUnserved = 3
+  private static let minErrorsOfUnserved = 3
   private static let significanceLevel = 0.05
 }
 

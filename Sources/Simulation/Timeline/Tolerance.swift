@@ -104,6 +104,8 @@ package struct Tolerance: Hashable, Sendable {
     for attempt in attempts where attempt.isServed {
       if let server = attempt.server { accepting[attempt.kind, default: []].insert(server) }
     }
+    // The few errors of a rarely used key would fit into its bucket.
+    let dead = Set(Timeline(attempts, workload: .zero..<Instant.never).unserved.map(\.subject))
     return attempts.map { attempt in
       // A failover moves the role to another server, but must leave as many in it.
       if let needed = serversInRole[attempt.kind], let server = attempt.server {
@@ -118,7 +120,7 @@ package struct Tolerance: Hashable, Sendable {
         let empty = buckets[attempt.kind]?[index] ?? (attempt.kind.node == nil ? otherBucket : Bucket())
         return attempt.subject(dimension).map { levels[$0, default: empty].overflows(with: attempt) } ?? false
       }
-      return overflows.contains(true)
+      return overflows.contains(true) || attempt.subject(.key).map(dead.contains) == true
     }
   }
 }

@@ -2,36 +2,30 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// Ensures that previously written data is read back after each server restart. If clients overwrote every key
-/// first, data loss would go undetected.
-///
-/// The witness is the key with the last acknowledged write, which is the write most likely to be lost. After a
-/// restart, writes to that key are replaced with reads until one read succeeds.
+/// Ensures that each written key is read after a server restart, before it is overwritten. An overwrite would hide
+/// its loss.
 struct LossWitness {
-  private var lastWritten: Value?
-  private var lastWrittenBeforeCrash: Value?
-  private var unread: (key: Value, since: Instant)?
-
-  mutating func observeCrash() { lastWrittenBeforeCrash = lastWritten }
+  private var written: Set<Value> = []
+  private var unread: Set<Value> = []
+  private var restartedAt = Instant.zero
 
   mutating func observeServerStart(at now: Instant) {
-    let candidate = exchange(&lastWrittenBeforeCrash, with: nil) ?? lastWritten
-    unread = (unread?.key ?? candidate).map { ($0, now) }
+    unread = written
+    restartedAt = now
   }
 
   mutating func observe(_ operation: Operation, invokedAt: Instant, _ outcome: Outcome) {
-    guard outcome.kind == .ok else { return }
+    guard outcome.kind == .ok, let key = operation.key else { return }
     if Self.overwrites(operation) {
-      lastWritten = operation.key
-    } else if let unread, operation.key == unread.key, invokedAt >= unread.since {
-      self.unread = nil
+      written.insert(key)
+    } else if invokedAt >= restartedAt {
+      unread.remove(key)
     }
   }
 
-  /// Returns a read to send in place of `operation` if the operation would overwrite a key that has yet to be
-  /// checked for data loss. Returns nil if the operation can be sent unchanged.
+  /// Returns a read to send in place of an operation that would overwrite an unread key; nil for other operations.
   func replacement(for operation: Operation) -> Operation? {
-    guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
+    guard let key = operation.key, unread.contains(key), Self.overwrites(operation) else { return nil }
     var read = Operation(.get, key: key)
     read.server = operation.server
     return read

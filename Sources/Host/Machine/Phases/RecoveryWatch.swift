@@ -10,7 +10,7 @@ import FaultlineWorkloads
 final class RecoveryWatch {
   /// How long errors may continue before the baseline run is consulted. Most systems have recovered by then.
   private static let timeUntilBaseline = Nanoseconds.seconds(10)
-  /// The baseline must be long enough to have this many errors, if its rate were that of the run.
+  /// The baseline must be as long as the run, and have this many errors if its rate were that of the run.
   private static let errorsInBaseline = 10.0
   private static let sampleSizes = [100, 400, 1_600]
   /// The number of errors after which the clients are slowed down, because they may retry thousands of times a second.
@@ -27,6 +27,11 @@ final class RecoveryWatch {
   private static let ampleAttempts = 100
   private static let ampleShare = 0.2
   private static let waitingPause = Nanoseconds.milliseconds(100)
+  /// A timer can break a system long after it has recovered. Virtual time is cheap under a light load, so the system
+  /// is watched until the run has a tenth more events, but at most until this long after the faults.
+  private static let maxWatchTime = Nanoseconds.seconds(30)
+  private static let eventsPerWatchEvent: UInt64 = 10
+  private static let watchPause = Nanoseconds.seconds(1)
   /// The attempts are judged at least this many times in the time since the settle phase began.
   private static let judgmentsInElapsedTime: Int64 = 8
 
@@ -38,6 +43,10 @@ final class RecoveryWatch {
   private var throttledAt: Instant?
   /// The subjects that the baseline run never served.
   private var unserved: [Subject] = []
+  /// The number of events at which the watch for late failures ends; nil until it begins.
+  private var watchEnd: UInt64?
+  /// The number of failed attempts when the watch last found the system recovered.
+  private var failuresWhenRecovered: Int?
   /// Judging takes time in proportion to the attempts, so it waits until the result may have changed.
   private var nextJudgment = (completions: 0, at: Instant.zero)
 
@@ -112,7 +121,8 @@ final class RecoveryWatch {
   /// - Parameter start: the time after which each part of the system must have a success.
   func isDecided(_ simulation: inout MachineSimulation, coverageSince start: Instant) -> Bool {
     let now = simulation.now
-    guard ledger.completions >= nextJudgment.completions || now >= nextJudgment.at else { return false }
+    let isDue = ledger.completions >= nextJudgment.completions || now >= nextJudgment.at
+    guard isDue, ledger.failures != failuresWhenRecovered || !isWatching(simulation) else { return false }
     var recovery = recovery
     let hasEnded = haveClientsEnded(recovery, at: now)
     if needsBaseline(recovery, at: now, hasEnded: hasEnded) {
@@ -128,6 +138,8 @@ final class RecoveryWatch {
     let windowTime = now - (recovery.lastError?.invoked ?? context.healedAt)
     let isLongEnough = windowTime >= Self.minWindowTime || recovery.window.isEmpty || runsTests
     if hasEnded || gaps?.isEmpty == true && isLongEnough {
+      let needsWatch = start > .zero && !hasEnded && !runsTests && throttledAt == nil
+      if needsWatch, continuesWatch(&simulation) { return false }
       reportThrottling(recovery)
       return true
     }
@@ -142,6 +154,19 @@ final class RecoveryWatch {
     let limits = [start, context.schedule.deadline].filter { $0 > now }
     nextJudgment = (isWaiting ? .max : ledger.completions + max(1, needed), (limits + [now + pause]).min() ?? now)
     return false
+  }
+
+  private func continuesWatch(_ simulation: inout MachineSimulation) -> Bool {
+    watchEnd = watchEnd ?? simulation.events + simulation.events / Self.eventsPerWatchEvent
+    failuresWhenRecovered = ledger.failures
+    nextJudgment = (0, .zero)
+    simulation.throttleWorkload(pause: Self.watchPause)
+    return isWatching(simulation)
+  }
+
+  private func isWatching(_ simulation: MachineSimulation) -> Bool {
+    let end = min(context.healedAt + Self.maxWatchTime, context.schedule.deadline - Self.watchPause)
+    return simulation.now < end && simulation.events < watchEnd ?? 0
   }
 
   private func gaps(in recovery: Recovery, since start: Instant) -> [Recovery.Gap] {
@@ -190,7 +215,7 @@ final class RecoveryWatch {
 
   /// Measures the errors without faults. A run that has none is its own baseline.
   private func consultBaseline(errorRate: Double) {
-    let wanted = Self.errorsInBaseline / errorRate
+    let wanted = max(Self.errorsInBaseline / errorRate, Double(ledger.completions))
     let size = Self.sampleSizes.first { Double($0) >= wanted } ?? Self.sampleSizes[Self.sampleSizes.count - 1]
     // The tests of a suite start their faults themselves, so there is no run without them.
     let isComparable = scenario.workload?.isSuite != true && !runsTests

@@ -5,6 +5,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineTimeline
 
 /// Evaluates the control loops of a mesh. Compares their reports with the faults that were actually injected, which no
 /// node can see.
@@ -158,6 +159,9 @@ extension HealingStudy {
 extension HealingStudy {
   /// The minimum number of requests needed to conclude that a fault caused no outage.
   private static let minRequests = 8
+  /// An outage has at least this many errors, and one in this many requests. Fewer may be one queue that overflowed.
+  private static let minErrors = 3
+  private static let requestsPerError = 200
 
   /// Determines when the requests affected by a fault returned to the success rate of the fault-free baseline.
   ///
@@ -190,24 +194,27 @@ extension HealingStudy {
     let affected = healthy.filter(isAffected)
     injection.baselineFailureRate =
       Double(affected.count { $0.outcome == .failed }) / Double(max(affected.count, 1))
-    let baselineRate = max(Self.failureRateUpperBound(of: affected), Self.failureRateUpperBound(of: healthy))
-    guard let outage = Outage(sample.map { $0.outcome != .served }, baselineRate: baselineRate) else {
-      let late = sample.suffix(sample.count / 2)
-      let expected = max(baselineRate, 0.005) * Double(late.count)
-      // A small increase in failures is not an outage, but it is significant if it persists.
-      if Double(late.count { $0.outcome != .served }) > expected + 3 * expected.squareRoot() + 2 {
-        injection.service = .lost(degraded: Double(late.count { $0.outcome == .degraded }) / Double(late.count))
-        return
-      }
-      // The absence of an outage is conclusive only if the test has enough power to detect a 50 % failure rate.
-      let hasPower = Outage(sample.indices.map { $0 % 2 == 0 }, baselineRate: baselineRate) != nil
+    let tolerance = Tolerance(baseline: Timeline(affected, failing: { $0.outcome == .failed }))
+    func errors(_ hasFailed: (ClientRequest) -> Bool) -> [Disruption] {
+      Timeline(sample, failing: hasFailed).disruptions(tolerating: tolerance, endingAfter: Recovery.minAttempts)
+    }
+    let disruptions = errors { $0.outcome != .served }
+    let minErrors = max(Self.minErrors, sample.count / Self.requestsPerError)
+    // Scattered errors matter if they add up in the second half of the fault.
+    let middle = during.lowerBound + during.length / 2
+    let isLasting = disruptions.flatMap(\.errors).count { $0.invoked >= middle } >= minErrors
+    guard let outage = disruptions.last(where: { $0.errors.count >= minErrors }) ?? (isLasting ? disruptions.last : nil)
+    else {
+      // The lack of an outage counts only if a failure of half of the requests would have been one.
+      let hasPower = errors { $0.number % 2 == 0 }.contains { $0.errors.count >= minErrors }
       if hasPower, sample.count >= Self.minRequests { injection.service = .restored(.zero ... .zero) }
       return
     }
-    let lastFailure = sample[outage.last].at - injection.from
-    if outage.isOver, let success = sample[outage.last...].first(where: { $0.outcome == .served }) {
-      injection.service = .restored(lastFailure...success.at - injection.from)
-    } else if lastFailure * 2 >= injection.until - injection.from {
+    let lastFailure = outage.lastError.invoked - injection.from
+    let later = sample.filter { $0.at > outage.lastError.invoked && $0.outcome == .served }
+    if outage.errors.count >= minErrors, later.count >= max(Self.minErrors, outage.attemptsToEnd) {
+      injection.service = .restored(lastFailure...later[0].at - injection.from)
+    } else if outage.lastError.invoked >= middle {
       injection.service = .lost(degraded: Double(sample.count { $0.outcome == .degraded }) / Double(sample.count))
     } else {
       injection.service = .unknown(lastFailure: lastFailure)
@@ -223,12 +230,6 @@ extension HealingStudy {
     let needed = (mesh.dependencies?.upstream ?? []) + [mesh.dependencies?.nameService].compactMap(\.self)
     let isNeeded = !hosts.isDisjoint(with: needed)
     return { (isNeeded || hosts.contains($0.home)) && !hosts.contains($0.node) }
-  }
-
-  /// Returns an upper confidence bound for the failure rate: the observed rate plus two standard deviations.
-  private static func failureRateUpperBound(of requests: [ClientRequest]) -> Double {
-    let failed = Double(requests.count { $0.outcome == .failed })
-    return (failed + 2 * failed.squareRoot()) / Double(max(requests.count, 1))
   }
 
   /// The effect of remediation on client requests, or nil if there is no baseline run to compare with. `harm`
@@ -279,5 +280,16 @@ extension HealingStudy {
       Figures(.harm, [Double(harm)]), Figures(.benefit, [Double(benefit)]),
       Figures(.utilityLost, [max(without - utility, 0)]),
     ]
+  }
+}
+
+extension Timeline {
+  fileprivate init(_ requests: [ClientRequest], failing hasFailed: (ClientRequest) -> Bool) {
+    let attempts = requests.map { request in
+      var attempt = Attempt(Attempt.Kind("request"), by: request.node.index, at: request.at)
+      attempt.outcome = hasFailed(request) ? .fail : .ok
+      return attempt
+    }
+    self.init(attempts, workload: .zero..<Instant.never)
   }
 }
