@@ -43,9 +43,10 @@ package struct ClientMeasures {
     kinds == .all ? timeline : timeline.filter { kinds.contains($0.name.description) }
   }
 
-  /// Returns the selected operations and the health checks, without those of nodes that have left the cluster.
+  /// Returns the selected operations, or all attempts, without those of nodes that have left the cluster.
   func attempts(of kinds: Scenario.Operations = .all) -> Timeline {
     guard isReal else { return timeline(of: kinds) }
+    let healthChecks = kinds == .all ? healthChecks : []
     let absent = recording.absent.map(\.index)
     let names = absent.map { recording.processes[$0] }
     return Timeline(timeline(of: kinds).attempts + healthChecks, workload: timeline.workload).filter { attempt in

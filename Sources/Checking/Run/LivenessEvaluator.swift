@@ -129,8 +129,15 @@ struct LivenessEvaluator {
   }
 
   /// Downgrades a recovery violation to inconclusive if the servers may not be the cause.
-  func downgrade(_ finding: Finding) -> Finding {
+  func downgrade(_ finding: Finding, while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> Finding {
     guard finding.outcome == .violated, let report = processes?.settling else { return finding }
+    if finding.name == "eventually",
+      try run.scenario.baseline(seed: run.seed, while: shouldContinue)?.findings.contains(where: {
+        $0.symptom == finding.symptom
+      }) == true
+    {
+      return Finding(inconclusive: finding.name, "\(finding.detail) (\(SettleReport.Failure.neverWorked))")
+    }
     if finding.name == "recovers", let problem = setupProblem {
       return Finding(inconclusive: finding.name, "not checked: \(problem)")
     }

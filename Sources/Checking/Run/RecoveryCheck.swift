@@ -45,6 +45,11 @@ struct RecoveryCheck {
       let detail = "\(count) failed \((relapse.start..<relapse.lastError.invoked).text), while no fault was active"
       return .violated(detail + lastError(relapse.lastError.error), clues: clues(relapse.lastError.error))
     }
+    let recovered = times.map { $0.since + $0.time }.max() ?? recovery.heal
+    let outages = clients.timeline(of: kinds).filter { $0.invoked > recovered }.outages
+    if recovery.lastError != nil, let late = outages.first(where: { $0.length - $0.idleAfter > bound }) {
+      return .inconclusive("not checked: requests hung \((late.start..<late.end).text), while no fault was active")
+    }
     if let open = times.first(where: { !$0.hasRecovered }) {
       return .inconclusive(
         "not checked: no \(subject(open, times)) succeeded, but clients tried for only \(text(open, recovery))")

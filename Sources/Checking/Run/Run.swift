@@ -7,6 +7,7 @@ import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineTimeline
 import FaultlineWorkloads
 import Synchronization
 
@@ -180,7 +181,10 @@ package struct Run: Sendable {
       guard isComplete, isReplayable, let (bound, kinds) = scenario.recovery else { return nil }
       return RecoveryCheck(clients: clients, bound: bound, kinds: kinds)
     }
-    if clients.hadFaults, recoveryCheck?.needsBaseline == true {
+    // The time before the first fault is too short a sample to excuse errors.
+    let checksService = scenario.expectations.contains { ["available", "recovers"].contains($0.name) }
+    let guessesTolerance = checksService && clients.baselineTolerance == nil && clients.tolerance != Tolerance()
+    if clients.hadFaults, isComplete && isReplayable && guessesTolerance || recoveryCheck?.needsBaseline == true {
       guard let tolerance = try? self.scenario.baselineTolerance(seed: seed, while: shouldContinue) else {
         return nil
       }
@@ -280,7 +284,10 @@ package struct Run: Sendable {
     }
     let extraFindings = (processes?.limit ?? downgraded).map { [$0] } ?? unchecked + defaults
     let expected =
-      isComplete ? evaluator.findings().map(liveness.downgrade) : evaluator.findings(stoppedAt: simulation.now)
+      isComplete
+      ? try? evaluator.findings().map { try liveness.downgrade($0, while: shouldContinue) }
+      : evaluator.findings(stoppedAt: simulation.now)
+    guard let expected else { return nil }
     var result = RunResult(
       scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,

@@ -90,7 +90,7 @@ package struct BaselineBehavior: Sendable {
     let repeating = recent.filter { node in completions.count { $0.process == node } > 1 }
     duration = baseline.duration
     jobs = Set(report.finished.map(\.process))
-    restartedJobs = Set(completions.map(\.process))
+    restartedJobs = Set(report.exits.filter(\.isClean).map(\.process))
     periodicJobs = baseline.workload == nil ? Set(repeating) : []
     listeners = Set(settling.listeningNodes)
     isComplete = settling.failures.isEmpty
@@ -100,4 +100,9 @@ package struct BaselineBehavior: Sendable {
     tolerance = Tolerance(baseline: timeline)
     unserved = timeline.unserved.map(\.subject)
   }
+}
+
+extension ProcessExit {
+  /// Whether the process exited with code 0, as a job does, or a server that recycles itself.
+  package var isClean: Bool { reason == .workDone || clues.contains(.exitCode(0)) }
 }

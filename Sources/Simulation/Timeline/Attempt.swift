@@ -84,6 +84,16 @@ package enum Subject: Hashable, Sendable {
 
   package enum Dimension: CaseIterable, Sendable { case server, kind, client, kindOnServer, thread, key }
 
+  /// What stays the same when a bug strikes another server, client or key.
+  var category: String {
+    switch self {
+    case .server: "server"
+    case .client, .thread: "client"
+    case .kind(let kind), .kindOnServer(let kind, _): kind.name.description
+    case .key: "key"
+    }
+  }
+
   /// Returns the attempts of this subject as a noun phrase, such as `operation on n2`.
   ///
   /// - Parameter names: the names of the processes.

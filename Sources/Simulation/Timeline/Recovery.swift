@@ -20,10 +20,17 @@ package struct Disruption: Sendable {
 }
 
 extension Timeline {
-  /// Groups the unexpected errors into disruptions, each of which ends with `successes` attempts without one.
-  package func disruptions(tolerating tolerance: Tolerance, endingAfter successes: Int) -> [Disruption] {
-    let ordered = attempts.filter { $0.outcome != nil }.sorted { $0.invoked < $1.invoked }
-    return Self.split(ordered, tolerance.unexpectedErrors(among: ordered), endingAfter: successes).disruptions
+  /// Returns the completed attempts in the order of their invocation, with the tolerated errors as successes.
+  package func tolerating(_ tolerance: Tolerance) -> Timeline {
+    var ordered = attempts.filter { $0.outcome != nil }.sorted { $0.invoked < $1.invoked }
+    for (index, isError) in tolerance.unexpectedErrors(among: ordered).enumerated()
+    where !isError && ordered[index].hasFailed { ordered[index].outcome = .ok }
+    return Timeline(ordered, workload: workload)
+  }
+
+  /// Groups the errors of a `tolerating` timeline into disruptions, each of which ends with `successes` in a row.
+  package func disruptions(endingAfter successes: Int) -> [Disruption] {
+    Self.split(attempts, attempts.map(\.hasFailed), endingAfter: successes).disruptions
   }
 
   /// - Returns: the disruptions, and the index of the first attempt after the last one.
@@ -126,7 +133,7 @@ package struct Recovery: Sendable {
     disruptions.first.flatMap { $0.successesBefore < Self.minAttempts ? $0 : nil }
   }
 
-  /// All errors after the first clean window; nil if there are none.
+  /// All errors after the first clean window; nil if there are too few to matter.
   package var relapse: Disruption? {
     let later = disruptions.dropFirst(aftermath == nil ? 0 : 1)
     guard var relapse = later.first else { return nil }
@@ -134,7 +141,7 @@ package struct Recovery: Sendable {
       relapse.errors += next.errors
       relapse.longestStreak = max(relapse.longestStreak, next.successesBefore, next.longestStreak)
     }
-    return relapse
+    return relapse.errors.count < Timeline.minSignificantErrors ? nil : relapse
   }
 
   // MARK: The clean window
@@ -157,6 +164,16 @@ package struct Recovery: Sendable {
     let needed = max(minimum, tolerance.minAttempts, attemptsToRuleOutLuck(afterStreaksOf: longest))
     let firstPending = pending.first?.invoked ?? .never
     return max(0, needed - window.count { $0.invoked < firstPending })
+  }
+
+  /// How long the window must last. The load can change, so a streak must be outlasted in time too.
+  package var minWindowTime: Nanoseconds {
+    let errors = disruptions.flatMap(\.errors).map(\.invoked)
+    let streaks = zip(errors, errors.dropFirst()).filter { start, end in
+      let next = attempts.indices.partitioningIndex { attempts[$0].invoked > start }
+      return attempts[next...].prefix { $0.invoked < end }.contains(where: \.isServed)
+    }
+    return streaks.reduce(.seconds(1)) { max($0, ($1.1 - $1.0) * 2) }
   }
 
   /// Whether the window is too short to tell that the last disruption has ended. Unlike `missingAttempts`, this asks
@@ -209,16 +226,19 @@ package struct Recovery: Sendable {
     let used = subjectsInUse
     let windowStart = window.first?.invoked ?? .never
     let regular = timeline.attempts.filter { $0.origin != .probe && $0.isServed }
-    let unproven = Self.coveredDimensions.flatMap { dimension in
+    let unproven = Subject.Dimension.allCases.flatMap { dimension in
       regular.grouped(by: dimension).compactMap { subject, served -> Gap? in
-        // A refusal shows that a server is up, but not that this kind of operation can succeed.
-        let successes = dimension == .kind ? served.filter { !$0.isRefused } : served
         let first = max(start(served[0].origin), windowStart)
-        let isHealthCheck = served[0].origin == .healthCheck
-        guard let last = successes.map(\.invoked).max(), last < first,
-          isHealthCheck || used?.contains(subject) ?? true
+        // A refusal shows that a server or a client works, but not that an operation can succeed.
+        let successes = [.server, .client, .thread].contains(dimension) ? served : served.filter { !$0.isRefused }
+        guard let last = successes.map(\.invoked).max(), last < first else { return nil }
+        let refusals = served.filter { $0.isRefused && $0.invoked >= windowStart }
+        // There are too many of the smaller subjects to wait for each.
+        let isStuck = last < windowStart && refusals.count >= Timeline.minSignificantErrors
+        guard Self.coveredDimensions.contains(dimension) || isStuck,
+          served[0].origin == .healthCheck || used?.contains(subject) ?? true
         else { return nil }
-        return Gap(subject: subject, lastFailure: served.last { $0.isRefused && $0.invoked >= first })
+        return Gap(subject: subject, lastFailure: refusals.last)
       }
     }
     return failing + unproven.filter { gap in !failing.contains { $0.subject == gap.subject } }
@@ -237,7 +257,8 @@ package struct Recovery: Sendable {
   package struct Diagnosis: Sendable {
     package enum Extent: Sendable {
       case everything
-      case subject(Subject)
+      /// Never empty.
+      case subjects([Subject])
       /// The errors spare no particular subject.
       case share(errors: Int, attempts: Int)
     }
@@ -254,7 +275,7 @@ package struct Recovery: Sendable {
     package func phrase(_ names: [String], after time: String) -> String {
       switch extent {
       case .everything: "no operation succeeded in \(time) without a fault"
-      case .subject(let subject): "no \(subject.phrase(names)) succeeded in \(time) without a fault"
+      case .subjects(let all): "no \(all[0].phrase(names)) succeeded in \(time) without a fault"
       case .share(let errors, let attempts):
         "\(HumanFormat.count(UInt64(errors))) of the last \(HumanFormat.count(UInt64(attempts), "attempt")) "
           + "failed, after \(time) without a fault"
@@ -264,8 +285,13 @@ package struct Recovery: Sendable {
     /// What tells this failure from others.
     package func clues(_ names: [String]) -> [Clue] {
       let node = lastError.kind.node.map { [Clue.node(names[$0]), .kind("health-check")] } ?? []
-      let isPartial = if case .share = extent { true } else { false }
-      return node + (isPartial ? [.kind("partly")] : []) + (lastError.error?.clues ?? [])
+      let parts: [Clue] =
+        switch extent {
+        case .everything: []
+        case .share: [.kind("partly")]
+        case .subjects(let all): node.isEmpty ? Set(all.map(\.category)).sorted().map(Clue.name) : []
+        }
+      return node + parts + (lastError.error?.clues ?? [])
     }
   }
 
@@ -290,9 +316,11 @@ package struct Recovery: Sendable {
       let served = Set(recent.filter(\.isServed).compactMap { $0.subject(dimension) })
       let dead = errors.grouped(by: dimension).filter { !served.contains($0.subject) }
       let explained = dead.reduce(0) { $0 + $1.attempts.count }
-      guard Double(explained) >= Self.minExplainedShare * Double(errors.count), let (subject, own) = dead.first
+      guard Double(explained) >= Self.minExplainedShare * Double(errors.count), let own = dead.first?.attempts
       else { continue }
-      return diagnosis(.subject(subject), own[own.count - 1]) { $0.subject(dimension) == subject }
+      return diagnosis(.subjects(dead.map(\.subject)), own[own.count - 1]) {
+        $0.subject(dimension) == dead[0].subject
+      }
     }
     return diagnosis(.share(errors: recent.count(where: \.hasFailed), attempts: recent.count), lastError) { _ in
       true
@@ -323,8 +351,11 @@ package struct Recovery: Sendable {
       guard let first = attempts.first(where: { $0.invoked >= heal }) else { return nil }
       // After a workload has stopped, Faultline decides when each class is tried again.
       let isDelayed = first.invoked >= timeline.workload.upperBound && served?.ended ?? .never <= first.invoked
+      // Health checks are far apart, and add nothing to the operations unless they fail.
+      let isRedundant = first.origin == .healthCheck && self.attempts.contains { $0.origin == .workload }
       let lastError = errors.last { $0.operationClass == name }
-      return isDelayed && lastError == nil ? nil : time(of: attempts, named: name, after: lastError)
+      return (isDelayed || isRedundant) && lastError == nil
+        ? nil : time(of: attempts, named: name, after: lastError)
     }
   }
 

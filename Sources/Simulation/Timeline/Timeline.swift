@@ -6,6 +6,8 @@ import FaultlineTelemetry
 package struct Timeline: Sendable {
   /// The minimum length of an outage. Shorter intervals without a success are normal between two operations.
   package static let minOutage = Nanoseconds.milliseconds(100)
+  /// Fewer errors may be lost messages.
+  package static let minSignificantErrors = 3
 
   /// The attempts in the order in which they ended, followed by the pending ones.
   package let attempts: [Attempt]
@@ -63,20 +65,21 @@ package struct Timeline: Sendable {
       groups.filter { !$0.attempts.contains(where: \.isServed) }
     }
     // Among many keys or threads, some fail a few times by chance. The rate is Laplace's rule of succession.
+    let rejected = Set(unserved(completed.grouped(by: .kindOnServer)).map(\.subject))
+    let possible = completed.filter { $0.subject(.kindOnServer).map(rejected.contains) != true }
     let improbable = [Subject.Dimension.thread, .key].flatMap { dimension in
-      let groups = completed.grouped(by: dimension)
-      let errors = completed.count(where: \.hasFailed)
+      let groups = possible.grouped(by: dimension)
+      let errors = possible.count(where: \.hasFailed)
       return unserved(groups).filter { group in
         let count = group.attempts.count
-        let rate = Double(errors - count + 1) / Double(completed.count - count + 2)
-        return count >= Self.minErrorsOfUnserved
+        let rate = Double(errors - count + 1) / Double(possible.count - count + 2)
+        return count >= Self.minSignificantErrors
           && repeatElement(rate, count: count).reduce(Double(groups.count), *) < Self.significanceLevel
       }
     }
     return [Subject.Dimension.server, .kind, .client].flatMap { unserved(completed.grouped(by: $0)) } + improbable
   }
 
-  private static let minErrorsOfUnserved = 3
   private static let significanceLevel = 0.05
 }
 

@@ -90,6 +90,9 @@ package struct Tolerance: Hashable, Sendable {
     }
   }
 
+  /// Whether only some servers accept this kind of attempt.
+  package func needsRole(_ kind: Attempt.Kind) -> Bool { serversInRole[kind] != nil }
+
   /// The number of attempts that it takes to notice more errors than are tolerated; zero if none are.
   package var minAttempts: Int {
     guard let capacity = buckets.values.map({ $0[0].capacity }).max() else { return 0 }

@@ -50,6 +50,12 @@ struct GroupExpectationTests {
     #expect(try Self.run(Self.scenario(expect, Self.rollingCrashes, pacing: pacing)).verdict == .pass)
   }
 
+  @Test("A millisecond of latency does not excuse a missing voter")
+  func degradedRepair() throws {
+    let faults = "{at: 1s, for: 12s, latency: {from: n1, to: others, add: 1ms}}, {at: 2s, for: 10s, crash: n3}"
+    #expect(try Self.run(Self.scenario(Self.redundancy, faults)).verdict == .inconclusive)
+  }
+
   @Test(
     "Faults that leave no working majority excuse an outage",
     arguments: ["crash: [n1, n2]", "pause: [n1, n2]", "partition: {groups: [[n1], [n2], [n3]]}"])

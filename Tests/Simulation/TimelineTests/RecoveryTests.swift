@@ -108,9 +108,33 @@ struct RecoveryTests {
 
   @Test("Errors after a clean window are a relapse, which does not change the recovery time")
   func relapse() {
-    let recovery = Recovery(timeline("xx" + successes(60) + "x.x."), since: .zero)
+    let recovery = Recovery(timeline("xx" + successes(60) + "x.xx."), since: .zero)
     #expect(recovery.times.map(\.time) == [.milliseconds(299)])
-    #expect(recovery.relapse?.provenLength == .milliseconds(200))
+    #expect(recovery.relapse?.provenLength == .milliseconds(300))
+    #expect(Recovery(timeline(successes(60) + "x" + successes(60) + "x."), since: .zero).relapse == nil)
+  }
+
+  @Test("A window must outlast the time between two errors, however many attempts it has")
+  func periodic() {
+    #expect(Recovery(timeline("xx" + successes(69) + "x."), since: .zero).minWindowTime == .seconds(14))
+  }
+
+  @Test("A key that is only refused has not recovered, although its kind of operation has")
+  func stuckKey() {
+    let conflicts = timeline(successes(2) + String(repeating: "r.", count: 40)) { $0.key = .integer(Int64($1 % 2)) }
+    let gaps = Recovery(conflicts, since: .zero + .milliseconds(150)).gaps()
+    #expect(gaps.map(\.subject) == [.key(.integer(0), .init("put"))])
+  }
+
+  @Test("A dead kind of operation is another finding than a dead system")
+  func extent() {
+    func clues(_ outcomes: String) -> [Clue]? {
+      let attempts = timeline(String(repeating: outcomes, count: 20)) {
+        if $1 % 2 == 0 { $0.kind = .init("delete") }
+      }
+      return Recovery(attempts, since: .zero).diagnosis?.clues(["c1"])
+    }
+    #expect(clues("x.") == [.name("delete")] && clues("xx") == [])
   }
 
   @Test("Successes after an attempt that hangs do not fill the window")

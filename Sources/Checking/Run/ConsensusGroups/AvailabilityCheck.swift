@@ -15,8 +15,8 @@ struct AvailabilityCheck {
 
   /// The number of successes in a row that end a disruption. It lets a tenth of the operations fail.
   private static let successesAfterDisruption = 20
-  /// Fewer failures may be lost messages.
-  private static let minSignificantFailures = 3
+  /// Contention does not explain this many conflicts in a row.
+  private static let maxConflicts = 20
 
   private let clients: ClientMeasures
   private let plan: GroupPlan
@@ -55,25 +55,16 @@ struct AvailabilityCheck {
 
   func result(grace: Nanoseconds) -> CheckResult {
     let limit = HumanFormat.duration(grace.count)
-    let tolerance = clients.tolerance
     var served: [Instant] = []
     var checked = Nanoseconds.zero
     for window in windows {
       let times = window.times.clamped(to: clients.timeline.workload.lowerBound..<Instant.never)
       guard times.length > grace else { continue }
       let owed = owedOperations(in: window, times, grace: grace)
-      let classes = owed.classes.map { ("\($0)", $1, Self.successesAfterDisruption) }
-      // One key may get too few of the operations for that, so it fails only without any success.
-      let keys = owed.attempts.grouped(by: .key).filter { $1.contains(where: \.hasFailed) }.map {
-        ($0.phrase([]), $1, 1)
-      }
-      for (name, operations, successes) in classes + keys {
-        let disruptions = Timeline(operations, workload: times).disruptions(
-          tolerating: tolerance, endingAfter: successes)
-        guard let late = disruptions.first(where: { $0.provenLength > grace && isSignificant($0, in: window) })
-        else { continue }
-        return .violated(
-          "\(describe(late, of: name, among: operations, in: window)); expected service within \(limit)")
+      let all = disruptions(in: owed, of: [.kind, .kindOnServer, .key], beyond: grace)
+      if let late = all.first(where: { isSignificant($0.disruption, in: window) }) {
+        let detail = describe(late.disruption, of: late.name, among: late.operations, in: window)
+        return .violated("\(detail); expected service within \(limit)")
       }
       served += owed.attempts.filter { $0.isServed && $0.ended >= times.lowerBound + grace }.map(\.ended)
       checked = checked + times.length - grace
@@ -86,6 +77,27 @@ struct AvailabilityCheck {
     return .held(
       "no outage with a \(plan.quorumName) exceeded \(limit) (\(HumanFormat.count(UInt64(served.count), "operation")) "
         + "in the \(HumanFormat.duration(checked.count)) after grace periods)", Evidence(.operations, at: served))
+  }
+
+  /// Returns the disruptions that lasted longer than `grace`, of each class and of the subjects in `dimensions`.
+  private func disruptions(in all: Timeline, of dimensions: [Subject.Dimension], beyond grace: Nanoseconds) -> [(
+    name: String, operations: [Attempt], disruption: Disruption
+  )] {
+    guard all.attempts.contains(where: { $0.outcome != .ok }) else { return [] }
+    let timeline = all.tolerating(clients.tolerance)
+    func find(_ name: String, _ operations: [Attempt], successes: Int, errors: Int = 1) -> [(
+      String, [Attempt], Disruption
+    )] {
+      Timeline(operations, workload: all.workload).disruptions(endingAfter: successes)
+        .filter { $0.provenLength > grace && $0.errors.count >= errors }.map { (name, operations, $0) }
+    }
+    let classes = timeline.classes.flatMap { name, operations in
+      find("\(name)", operations, successes: Self.successesAfterDisruption)
+        + find("\(name)", operations.map(\.withConflictAsError), successes: 1, errors: Self.maxConflicts)
+    }
+    // A subject may get too few of the operations for a streak, so it fails only without any success.
+    let subjects = dimensions.flatMap(timeline.attempts.grouped).filter { $1.contains(where: \.hasFailed) }
+    return classes + subjects.flatMap { find($0.phrase([]), $1, successes: 1) }
   }
 
   // MARK: Owed time
@@ -130,7 +142,7 @@ struct AvailabilityCheck {
   /// try each member that is down.
   private func isSignificant(_ disruption: Disruption, in window: Window) -> Bool {
     let errors = disruption.errors
-    guard errors.count >= Self.minSignificantFailures else { return false }
+    guard errors.count >= Timeline.minSignificantErrors else { return false }
     if errors.allSatisfy({ $0.server != nil }) { return true }
     let state = window.state(at: disruption.start)
     let missing = Set(state.members + plan.members).count - state.majority.count
@@ -164,23 +176,34 @@ struct AvailabilityCheck {
     for outage in relevant.outages {
       let times = outage.start..<(outage.end - outage.idleAfter)
       guard times.length > grace || outage.isOpen else { continue }
+      let during = relevant.filter { (outage.start...outage.end).contains($0.invoked) }
+      let failures = relevant.tolerating(clients.tolerance).attempts.count {
+        $0.hasFailed && (outage.start...outage.end).contains($0.invoked)
+      }
+      // Under a light load, tolerated errors can follow each other for a long time.
+      if failures == 0, during.attempts.contains(where: \.hasFailed) { continue }
       if let reason = unexcused(times, beyond: grace) { return reason }
-      let failures = relevant.attempts.count { $0.hasFailed && $0.invoked >= outage.start }
-      if outage.isOpen, failures >= Self.minSignificantFailures, !isExcused(states[...].state(at: outage.end)) {
+      if outage.isOpen, failures >= Timeline.minSignificantErrors, !isExcused(states[...].state(at: outage.end)) {
         return "the outage \(times.text) had not ended when the clients stopped"
       }
     }
-    let disruptions = relevant.disruptions(
-      tolerating: clients.tolerance, endingAfter: Self.successesAfterDisruption)
-    return disruptions.lazy.compactMap { disruption -> String? in
+    return disruptions(in: relevant, of: [.server], beyond: grace).lazy.compactMap { _, operations, disruption in
       let times = disruption.start..<disruption.lastError.invoked
-      guard times.length > grace else { return nil }
       // The errors that an excused outage has caused say nothing about the time around it.
-      let attempts = relevant.attempts.filter {
+      let attempts = operations.filter {
         times.contains($0.invoked) && !isExcused(states[...].state(at: $0.invoked))
       }
-      let isMostlyDown = attempts.count(where: \.hasFailed) > attempts.count(where: \.isServed)
-      return isMostlyDown ? unexcused(times, beyond: grace) : nil
+      let state = states[...].state(at: disruption.lastError.invoked)
+      // A degraded server owes nothing, as long as the others serve.
+      let servers = Set(operations.map(server))
+      if servers.count == 1, let server = servers.first ?? nil,
+        !state.health.reaches(clientHosts, from: server)
+          || !state.members.contains(where: { $0 != server && state.health.reaches([$0], from: server) })
+      {
+        return nil
+      }
+      return attempts.count(where: \.hasFailed) > attempts.count(where: \.isServed)
+        ? unexcused(times, beyond: grace) : nil
     }.first
   }
 
@@ -198,24 +221,26 @@ struct AvailabilityCheck {
     let client = NodeID(UInt32(operation.client))
     guard let server = server(of: operation) else { return false }
     return !state.health.mayConnect(client, server)
-      || !possibleLeaders(in: state).contains { state.health.mayConnect(server, $0) }
-  }
-
-  /// Returns the members that no fault separates from a quorum.
-  private func possibleLeaders(in state: GroupState) -> [NodeID] {
-    state.members.filter { leader in
-      state.electorates.allSatisfy { plan.isQuorum($0.filter { state.health.mayConnect(leader, $0) }, of: $0) }
-    }
+      || !state.possibleLeaders(plan).contains { state.health.mayConnect(server, $0) }
   }
 
   /// Whether no client can reach a node that can reach a quorum.
   private func isExcused(_ state: GroupState) -> Bool {
-    let leaders = possibleLeaders(in: state)
+    let leaders = state.possibleLeaders(plan)
     // Another node may forward the requests.
     let nodes = clients.scenario.cluster.nodes.indices.map { NodeID(UInt32($0)) }
     let contacts = nodes.filter { node in leaders.contains { state.health.mayConnect(node, $0) } }
     guard !clientHosts.isEmpty else { return leaders.isEmpty }
     return !clientHosts.contains { client in contacts.contains { state.health.mayConnect(client, $0) } }
+  }
+}
+
+extension Attempt {
+  /// A lock can be taken for any time, so its conflicts stay refusals.
+  fileprivate var withConflictAsError: Attempt {
+    var attempt = self
+    attempt.isRefused = isRefused && (error == nil || name == "acquire")
+    return attempt
   }
 }
 

@@ -103,6 +103,13 @@ struct GroupState {
     contacts = found + outsiders
   }
 
+  /// Returns the members that no fault certainly separates from a quorum.
+  func possibleLeaders(_ plan: GroupPlan) -> [NodeID] {
+    members.filter { leader in
+      electorates.allSatisfy { plan.isQuorum($0.filter { health.mayConnect(leader, $0) }, of: $0) }
+    }
+  }
+
   /// The voters that are up and connected.
   var runningVoters: [NodeID] {
     voters.filter { !health.isLost($0, to: voters) && !health.crashLooping.contains($0) }

@@ -10,6 +10,7 @@ struct RedundancyCheck {
   private typealias Loss = ArraySlice<GroupState>
 
   private let clients: ClientMeasures
+  private let plan: GroupPlan
   private let memberships: [GroupRecord.Membership]
   private let losses: [Loss]
   /// The nodes that can become voters. A real server that was removed may be unable to rejoin.
@@ -21,6 +22,7 @@ struct RedundancyCheck {
 
   init(_ clients: ClientMeasures, _ plan: GroupPlan, _ record: GroupRecord?, _ states: [GroupState]) {
     self.clients = clients
+    self.plan = plan
     memberships = record?.memberships ?? []
     losses = states.stretches(where: {
       $0.times.upperBound > clients.recording.readyAt && $0.intactVoters.count < $0.size
@@ -83,13 +85,13 @@ struct RedundancyCheck {
       series.append((continues == true ? series.removeLast() : []) + [loss])
     }
     for each in series {
-      let repairable = each.joined().filter { spare(in: $0) != nil }.reduce(Nanoseconds.zero) {
+      let repairable = each.joined().filter(mayRepair).reduce(Nanoseconds.zero) {
         $0 + $1.times.length
       }
       guard repairable > bound else { continue }
       let times = each[0].times.lowerBound..<each[each.count - 1].times.upperBound
       return "voters were missing or behind for \(HumanFormat.duration(repairable.count)) \(times.text), "
-        + "but were never lost for the whole time limit without another fault"
+        + "but other faults leave open whether a repair was possible for the whole time limit"
     }
     return nil
   }
@@ -117,17 +119,28 @@ struct RedundancyCheck {
     }
   }
 
-  /// Returns a node that could become a voter; nil if no repair is possible. It must not give a majority to one zone.
+  /// Returns a node that can certainly become a voter; nil if there is none.
   private func spare(in state: GroupState) -> NodeID? {
     guard !state.majority.isEmpty, managers.allSatisfy({ state.health.reaches(state.contacts, from: $0) }) else {
       return nil
     }
+    return spares(in: state).first { state.health.reaches(state.contacts + managers, from: $0) }
+  }
+
+  /// Returns false if the faults certainly rule out a repair.
+  private func mayRepair(_ state: GroupState) -> Bool {
+    state.possibleLeaders(plan).contains { leader in
+      managers.allSatisfy { state.health.mayConnect(leader, $0) }
+        && spares(in: state).contains { state.health.mayConnect(leader, $0) }
+    }
+  }
+
+  /// Returns the nodes that would not give a majority to one zone.
+  private func spares(in state: GroupState) -> [NodeID] {
     let lost = Set(state.voters).subtracting(state.intactVoters)
     // A member that was removed without a replacement can be added again.
-    return (candidates + state.members).first { node in
-      guard !state.voters.contains(node), state.health.reaches(state.contacts + managers, from: node) else {
-        return false
-      }
+    return (candidates + state.members).filter { node in
+      guard !state.voters.contains(node) else { return false }
       guard let zone = zones[node], state.voters.count >= state.size else { return true }
       let neighbors = state.voters.count { zones[$0] == zone }
       return neighbors == 0 || (neighbors + 1) * 2 <= state.size || lost.contains { zones[$0] == zone }

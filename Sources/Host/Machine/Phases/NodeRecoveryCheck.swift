@@ -28,7 +28,8 @@ struct NodeRecoveryCheck {
         clues: [.node(host.name), .kind("does-not-finish")])
     }
     // A job that is restarted after each success is down most of the time.
-    guard exits.last?.reason != .workDone, let reason = unrecoveredReason else { return nil }
+    let restartsByDesign = exits.last.map { $0.reason == .workDone || $0.isClean && !isCrash($0) } ?? false
+    guard !restartsByDesign, let reason = unrecoveredReason else { return nil }
     var failure = SettleReport.Failure(
       .serviceRecovers, "\(host.name) had not recovered after \(limit) without a fault: \(reason)",
       clues: [.node(host.name)] + reason.clues)
@@ -78,8 +79,10 @@ struct NodeRecoveryCheck {
   /// Returns whether a process exit counts as a crash. Even a successful exit counts as one if the same node keeps
   /// running much longer in the fault-free baseline run.
   private func isCrash(_ exit: ProcessExit) -> Bool {
-    guard exit.reason == .workDone, let baseline = baseline(.zero) else { return exit.reason == .failure }
-    return exit.uptime < baseline.duration / 2 && !baseline.restartedJobs.contains(host.index)
+    let first = exits.first { $0.isClean && $0.at > context.healedAt }?.at ?? .zero
+    guard exit.isClean, let baseline = baseline(first) else { return exit.reason == .failure }
+    let isEarly = exit.reason == .failure || exit.uptime < baseline.duration / 2
+    return isEarly && !baseline.restartedJobs.contains(host.index)
   }
 
   /// Returns a failure while the server is not stable, unless the deadline has passed after a single crash.

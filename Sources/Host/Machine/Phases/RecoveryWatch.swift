@@ -20,8 +20,6 @@ final class RecoveryWatch {
   private static let healthCheckPause = Nanoseconds.milliseconds(50)
   /// How long a client that chooses its own operations may be idle before it counts as finished.
   private static let minIdleTime = Nanoseconds.seconds(10)
-  /// A clean window lasts at least this long, however many attempts it has.
-  private static let minWindowTime = Nanoseconds.seconds(1)
   /// A window with this many attempts, and this share of those before it, may be complete but for its length in time.
   /// A full load would then make the wait cost many times as much as the run.
   private static let ampleAttempts = 100
@@ -63,6 +61,9 @@ final class RecoveryWatch {
   private var names: [String] { hosts[0].cluster.names }
   private var hasOperations: Bool { scenario.workload.map { !$0.isSuite } ?? false }
   private var runsTests: Bool { scenario.workload?.operations.base is TestRuns }
+
+  /// The time limit of `eventually` begins when the workload stops.
+  private var delaysCommands: Bool { scenario.workload != nil && !scenario.eventualChecks.isEmpty }
 
   /// The recovery of the parts of the system that must serve.
   var recovery: Recovery {
@@ -136,9 +137,9 @@ final class RecoveryWatch {
     let missing = missingAttempts(in: recovery)
     let gaps = missing > 0 || now < start ? nil : gaps(in: recovery, since: start)
     let windowTime = now - (recovery.lastError?.invoked ?? context.healedAt)
-    let isLongEnough = windowTime >= Self.minWindowTime || recovery.window.isEmpty || runsTests
+    let isLongEnough = windowTime >= recovery.minWindowTime || recovery.window.isEmpty || runsTests
     if hasEnded || gaps?.isEmpty == true && isLongEnough {
-      let needsWatch = start > .zero && !hasEnded && !runsTests && throttledAt == nil
+      let needsWatch = start > .zero && !hasEnded && !runsTests && throttledAt == nil && !delaysCommands
       if needsWatch, continuesWatch(&simulation) { return false }
       reportThrottling(recovery)
       return true
@@ -299,6 +300,12 @@ final class RecoveryWatch {
 
   /// A client program that has lost its connection must make a new one, unless it is itself under test.
   private func alternativeCause(of error: Attempt) -> String? {
+    let used = Set(ledger.timeline.attempts.compactMap(\.server))
+    if ledger.report.tolerance?.needsRole(error.kind) == true,
+      let unused = context.nodes.map({ names[$0] }).first(where: { !used.contains($0) })
+    {
+      return "no client uses \(unused), which may have taken over"
+    }
     let client = hosts[error.client]
     guard error.origin != .healthCheck, client.program.client.command != nil, !client.program.client.isKept,
       ledger.lastDials[error.client].map({ $0 < context.healedAt }) == true

@@ -58,7 +58,7 @@ final class RunPhases {
   private var hasSettled = false
   /// The end of the observation for which the readiness commands last ran.
   private var readinessCheckedFor: Instant?
-  /// Nil until the workload first stops.
+  /// Nil while the workload has not stopped yet.
   private var commands: [EventualCommand]?
   /// Descriptions of what processes were blocked on while the last workload operations were in flight.
   private var clientWaits: [String] = []
@@ -118,6 +118,7 @@ final class RunPhases {
       guard scenario.continuesWorkload || haveOperationsEnded(at: now) else { return nil }
       return beginSettling(&simulation, healedAt: healedAt)
     case .settling(let context, let watch):
+      commands?.removeAll { $0.poll(&simulation, hosts, context) }
       guard settle(&simulation, context, watch) else { return nil }
       hasSettled = true
       stopWorkload(&simulation)
@@ -198,6 +199,9 @@ final class RunPhases {
       schedule: retrySchedule(from: simulation.now))
     let watch = RecoveryWatch(scenario, hosts, context)
     if checksRecovery { watch.start(&simulation) }
+    if scenario.workload == nil {
+      commands = scenario.eventualChecks.map { EventualCommand($0, start: simulation.now) }
+    }
     // The data of a workload that has stopped is read before the workload resumes, and overwrites it.
     let isRunning = scenario.continuesWorkload || scenario.workload?.isGenerated == false && !scenario.isSuite
     return isRunning ? .settling(context, watch) : .draining(context, watch, lastError: nil)
@@ -215,10 +219,11 @@ final class RunPhases {
     -> Bool
   {
     let now = simulation.now
-    backOffRestarts(&simulation, context.schedule)
     let end = endOfObservation(context)
     if now >= end, exchange(&readinessCheckedFor, with: end) != end { repeatReadinessChecks(&simulation, context) }
     let failures = nodeFailures(&simulation, context)
+    // A worker that exits by design must restart as it does in the baseline run.
+    backOffRestarts(&simulation, failures.isEmpty ? retrySchedule(from: now) : context.schedule)
     guard failures.isEmpty || isOver(for: failures, context, at: now) else {
       if !runsTests, checksRecovery { simulation.resumeWorkload() }
       return false

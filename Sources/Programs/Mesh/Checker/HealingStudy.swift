@@ -159,8 +159,7 @@ extension HealingStudy {
 extension HealingStudy {
   /// The minimum number of requests needed to conclude that a fault caused no outage.
   private static let minRequests = 8
-  /// An outage has at least this many errors, and one in this many requests. Fewer may be one queue that overflowed.
-  private static let minErrors = 3
+  /// An outage has an error for this many requests. Fewer may be one queue that overflowed.
   private static let requestsPerError = 200
 
   /// Determines when the requests affected by a fault returned to the success rate of the fault-free baseline.
@@ -196,14 +195,15 @@ extension HealingStudy {
       Double(affected.count { $0.outcome == .failed }) / Double(max(affected.count, 1))
     let tolerance = Tolerance(baseline: Timeline(affected, failing: { $0.outcome == .failed }))
     func errors(_ hasFailed: (ClientRequest) -> Bool) -> [Disruption] {
-      Timeline(sample, failing: hasFailed).disruptions(tolerating: tolerance, endingAfter: Recovery.minAttempts)
+      Timeline(sample, failing: hasFailed).tolerating(tolerance).disruptions(endingAfter: Recovery.minAttempts)
     }
     let disruptions = errors { $0.outcome != .served }
-    let minErrors = max(Self.minErrors, sample.count / Self.requestsPerError)
+    let minErrors = max(Timeline.minSignificantErrors, sample.count / Self.requestsPerError)
     // Scattered errors matter if they add up in the second half of the fault.
     let middle = during.lowerBound + during.length / 2
     let isLasting = disruptions.flatMap(\.errors).count { $0.invoked >= middle } >= minErrors
-    guard let outage = disruptions.last(where: { $0.errors.count >= minErrors }) ?? (isLasting ? disruptions.last : nil)
+    guard
+      let outage = disruptions.last(where: { $0.errors.count >= minErrors }) ?? (isLasting ? disruptions.last : nil)
     else {
       // The lack of an outage counts only if a failure of half of the requests would have been one.
       let hasPower = errors { $0.number % 2 == 0 }.contains { $0.errors.count >= minErrors }
@@ -212,7 +212,7 @@ extension HealingStudy {
     }
     let lastFailure = outage.lastError.invoked - injection.from
     let later = sample.filter { $0.at > outage.lastError.invoked && $0.outcome == .served }
-    if outage.errors.count >= minErrors, later.count >= max(Self.minErrors, outage.attemptsToEnd) {
+    if outage.errors.count >= minErrors, later.count >= max(Timeline.minSignificantErrors, outage.attemptsToEnd) {
       injection.service = .restored(lastFailure...later[0].at - injection.from)
     } else if outage.lastError.invoked >= middle {
       injection.service = .lost(degraded: Double(sample.count { $0.outcome == .degraded }) / Double(sample.count))
