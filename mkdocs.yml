@@ -45,6 +45,7 @@ nav:
       - docs/guide/4-debugging.md
       - docs/guide/5-continuous-integration.md
       - docs/guide/6-services.md
+      - docs/guide/7-harm.md
   - How-to:
       - Test your system:
           - docs/how-to/servers.md

@@ -3,16 +3,21 @@
 
 Each scenario's sweep has three points: no loop, a naive loop, and the default loop. Exits with 1 unless the
 default loop passes on every seed, and the naive loop violates an expectation on at least 80 % of them.
+
+With --hunt, it hunts each naive loop for harm instead, without the written faults and expectations.
 """
 
 import argparse
 import contextlib
+import io
 import pathlib
 import sqlite3
 import statistics
 import subprocess
 import sys
 import tempfile
+
+from ruamel.yaml import YAML
 
 INCIDENTS = pathlib.Path(__file__).resolve().parents[1] / "scripts/scoreboards/incidents"
 LOOPS = ("none", "naive", "default")
@@ -72,12 +77,42 @@ def print_row(*cells):
     print("| " + " | ".join(cells) + " |", flush=True)
 
 
+def first_harm(program, scenario, runs):
+    """Returns the first run of a hunt in which the naive loop does harm, or None."""
+    yaml, settings = YAML(typ="safe"), io.StringIO()
+    yaml.default_flow_style, yaml.width = True, sys.maxsize
+    yaml.dump(yaml.load(scenario)["sweep"]["vary"]["cluster.raft.healing"][LOOPS.index("naive")], settings)
+    with tempfile.TemporaryDirectory() as out:
+        command = [program, "hunt", scenario.name, "--runs", str(runs), "--out", out, "--no-report", "--fail-fast"]
+        command += ["--set=expect=[no_harm]", f"--set=sweep={{vary: {{cluster.raft.healing: [{settings.getvalue().strip()}]}}}}"]
+        done = subprocess.run(command, capture_output=True, text=True, cwd=scenario.parent)
+        if done.returncode != 0 and "no-harm" not in done.stdout:
+            sys.exit(f"the hunt of {scenario} failed (exit code {done.returncode}):\n{done.stdout}{done.stderr}")
+        with contextlib.closing(sqlite3.connect(pathlib.Path(out, "results.sqlite"))) as database:
+            return database.execute("SELECT min(seed) FROM runs WHERE fingerprint LIKE 'no-harm%'").fetchone()[0]
+
+
+def hunt(program, scenarios, runs):
+    print_row("Scenario", "First run with harm by the naive loop")
+    print("|---|---:|")
+    caught = 0
+    for scenario in scenarios:
+        run = first_harm(program, scenario, runs)
+        print_row(f"`{scenario.stem}`", str(run or "not found"))
+        caught += run is not None
+    print(f"\n{caught} of {len(scenarios)} naive loops were caught within {runs} runs.")
+    sys.exit(2 * caught < len(scenarios))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", help="the Faultline executable")
+    parser.add_argument("program", type=lambda path: pathlib.Path(path).resolve(), help="the Faultline executable")
     parser.add_argument("scenarios", nargs="*", type=pathlib.Path, default=sorted(INCIDENTS.glob("*.yaml")))
     parser.add_argument("--seeds", type=int, default=20, help="the number of seeds (default: 20)")
+    parser.add_argument("--hunt", type=int, metavar="RUNS", help="hunt for harm, with at most this many runs")
     arguments = parser.parse_args()
+    if arguments.hunt:
+        hunt(arguments.program, arguments.scenarios, arguments.hunt)
     print_row("Scenario", "Loop", "Passed", *(column[0] for column in COLUMNS))
     print("|---|---|" + "---:|" * (len(COLUMNS) + 1))
     found = [] if arguments.scenarios else [f"found no scenarios in {INCIDENTS}"]

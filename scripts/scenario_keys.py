@@ -35,8 +35,6 @@ ALIASES = {
     r"cluster\.server\.healing(?=\.(interval|remediations|cooldown|\w+_timeout)$)": "cluster.raft.healing",
     r"cluster\.(mesh|server)\.healing\.policy(?=\.(?!always))": "cluster.raft.healing.policy",
 }
-# The probabilities of a hunt are for experiments with the hunt itself, and are not checked one by one.
-EXEMPT = "hunt.odds."
 # These describe a value, such as a distribution, and are not keys of the places that accept the value.
 VALUE_DEFINITIONS = {"distribution", "selector", "hosts"}
 
@@ -188,4 +186,4 @@ def unset_keys(schema, files):
             meant = [min(matches, key=len)]
         # Setting `a.b` also sets `a`.
         unset -= {canonical(key[:end]) for key in meant for end in range(1, len(key) + 1)}
-    return sorted(name for name in unset if not name.startswith(EXEMPT))
+    return sorted(unset)

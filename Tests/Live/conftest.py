@@ -33,7 +33,8 @@ TRANSPORTS = ["grpc", "http1", "http2"]
 
 sys.path.append(str(API))
 kv = grpc.protos("kv.proto")
-OPENAPI = YAML(typ="safe").load(API / "openapi.yaml")
+OPENAPI_FILE = API.parents[1] / "Live/Node/openapi.yaml"
+OPENAPI = YAML(typ="safe").load(OPENAPI_FILE)
 PATHS = {item["post"]["operationId"]: path for path, item in OPENAPI["paths"].items() if "post" in item}
 
 

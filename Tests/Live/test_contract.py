@@ -5,7 +5,7 @@ import os
 import signal
 
 import pytest
-from conftest import API, OPENAPI, PATHS, Cluster, Refusal, eventually, kv, refusal
+from conftest import OPENAPI, OPENAPI_FILE, PATHS, Cluster, Refusal, eventually, kv, refusal
 from openapi_spec_validator import validate
 
 
@@ -159,7 +159,7 @@ def test_a_new_member_gets_a_snapshot_and_takes_over_at_a_shutdown(make, transpo
 
 def test_the_openapi_document_has_the_methods_and_fields_of_the_proto_file(make):
     validate(OPENAPI)
-    assert make(nodes=1).start().http(1, "/openapi.yaml").text == (API / "openapi.yaml").read_text()
+    assert make(nodes=1).start().http(1, "/openapi.yaml").text == OPENAPI_FILE.read_text()
     assert set(PATHS) == set(kv.DESCRIPTOR.services_by_name["KeyValue"].methods_by_name)
     for name, message in kv.DESCRIPTOR.message_types_by_name.items():
         assert {field.json_name for field in message.fields} == set(

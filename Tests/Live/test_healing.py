@@ -75,7 +75,7 @@ def test_without_a_spare_or_a_restart_command_the_loop_alerts(make):
     leader = cluster.leader()
     await_log(cluster, "event=alert .* cause=member_down subject=n3", leader)
     cluster.stop(cluster.followers()[0])
-    await_log(cluster, "event=alert .* cause=quorum_lost", leader)
+    await_log(cluster, "event=alert .* cause=service_down", leader)
     assert "remediation_started" not in cluster.log(leader)
 
 

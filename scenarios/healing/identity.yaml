@@ -1,17 +1,13 @@
 faultline: 1
 name: healing-identity
 description: Two members lose their identities. The cluster has one attested again, and replaces the other, which is banned.
+extends: like-etcd.yaml
 duration: 70s
-cluster:
-  nodes: 4
-  program: raft-kv
-  raft:
-    voters: [n1, n2, n3]
-    initial_state: {leader: n1}
-    healing: on
+cluster.nodes: 4
+cluster.raft.voters: [n1, n2, n3]
+cluster.raft.healing: on
 # The agents' own loops are off, so only the cluster's loop can help.
 identity: {svid_ttl: 5m, loop: false, revocation: {mode: hard-fail, valid_for: 20s}}
-network: {latency: 1ms..3ms}
 workload: {clients: 2, rate: 10/s}
 faults:
   - {at: 5s, revoke: {nodes: n2, ban: false}}

@@ -66,7 +66,7 @@ package struct FuzzJob: Codable, Sendable {
     var point = whole
     point.kinds.removeAll { avoidedKinds.contains($0.name) }
     if point.kinds.isEmpty { point.kinds = whole.kinds }
-    let draws = Draws(seed: seed, stream: 0, odds: point.plan.odds)
+    let draws = Draws(seed: seed, stream: 0)
     var setup = TrialSetup()
     setup.environment = draws.word()
     setup.isStartDurable = isStartDurable

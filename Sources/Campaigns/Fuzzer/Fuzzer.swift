@@ -24,7 +24,6 @@ package struct Fuzzer {
   package let budget: UInt64
 
   private let scheduler: Scheduler
-  private let odds: Odds
   package let isGuided: Bool
   private let shard: Shard
   private let dependencies: [Dependency]
@@ -58,7 +57,6 @@ package struct Fuzzer {
     self.isGuided = isGuided
     self.shard = shard
     scheduler = Scheduler(points, seed: seed)
-    odds = points[0].plan.odds
     let dependencies = baseline.dependencies ?? []
     self.dependencies = dependencies
     let experiments = points.indices.flatMap {
@@ -111,7 +109,7 @@ package struct Fuzzer {
     job.budget = budget
     job.dependencies = dependencies.assumed(atPoint: job.point)
     if isGuided { job.knowledge = corpora[job.point].knowledge }
-    let draws = Draws(seed: job.seed, stream: 1, odds: odds)
+    let draws = Draws(seed: job.seed, stream: 1)
     job.allowedExits = knownExits.union(accepted.filter(Symptom.isExit)).sorted().filter {
       accepted.contains($0) || isGuided && draws.happens(.restartAfterKnownExit)
     }

@@ -30,7 +30,7 @@ struct HuntGroup: Sendable {
     }
     members = intended.filter(victims.contains)
     spares = plan.spares.filter(victims.contains)
-    domains = (scenario.cluster.zones + scenario.cluster.racks).map { $0.hosts.filter(victims.contains) }.filter {
+    domains = scenario.cluster.failureDomains.all.map { $0.hosts.filter(victims.contains) }.filter {
       !$0.isEmpty
     }
     tolerance = (intended.count - 1) / 2

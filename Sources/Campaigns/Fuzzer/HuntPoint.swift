@@ -98,6 +98,8 @@ package struct HuntPoint: Sendable {
       $0.sweep = nil
       $0.expectations.removeAll { $0 == .noLeaks }
       $0.expectations = $0.expectationsUnderAnyFault + outages
+      let canHarm = $0.withoutRemediations != nil && $0.operationWindow != nil
+      if canHarm, !$0.expectations.contains(.noHarm) { $0.expectations.append(.noHarm) }
     }
     let cached = plain.enabling(.reusedSetup) ?? plain
     // The lookups show which dependencies are found by name.
@@ -246,9 +248,9 @@ package struct HuntPoint: Sendable {
   /// Returns the scenario with a random seed and random disk and network speeds. Slow syncs widen the window in
   /// which data is not durable, and constant latencies make requests arrive together.
   private func scenario(in environmentSeed: UInt64) -> Scenario {
-    let draws = Draws(seed: environmentSeed, stream: 0, odds: plan.odds)
+    let draws = Draws(seed: environmentSeed, stream: 0)
     var scenario = draws.happens(.randomThreads) ? shuffled ?? baseline : baseline
-    scenario = varied(scenario, Draws(seed: environmentSeed, stream: 2, odds: plan.odds))
+    scenario = varied(scenario, Draws(seed: environmentSeed, stream: 2))
     scenario.seed = UInt64(draws.below(1_000_000_000))
     if plan.allows(.disk), draws.happens(.otherSyncTime) {
       let sync = draws.time(.microseconds(500), .milliseconds(10))

@@ -11,7 +11,8 @@ extension Scenario {
   package var expectationsUnderAnyFault: [Expectation] {
     let kept = expectations.filter {
       switch $0 {
-      case .measure(let bound): bound.measure == .automaticRestarts && bound.direction == .atMost
+      // The baseline of `harm` has the same faults.
+      case .measure(let bound): [.automaticRestarts, .harm].contains(bound.measure) && bound.direction == .atMost
       case .sometimes, .recoversDuring: false
       default: true
       }

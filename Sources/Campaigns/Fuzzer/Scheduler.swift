@@ -38,7 +38,7 @@ package struct Scheduler {
   ///
   /// - Parameter surveyed: how many of the earlier numbers went to the survey of services.
   package func job(_ number: Int, _ corpora: [Corpus]?, surveyed: Int = 0) -> FuzzJob {
-    let draws = Draws(seed: seed, stream: UInt64(number), odds: points[0].plan.odds)
+    let draws = Draws(seed: seed, stream: UInt64(number))
     let rank = max(1, number - surveyed)
     let opening = openings[(rank - 1) % 2].dropFirst((rank - 1) / 2).first
     let point = opening?.point ?? choosePoint(number, corpora, draws)
@@ -103,7 +103,7 @@ package struct Scheduler {
       guard let with = corpus.byKind[name], with.failures >= Self.minFailuresToAvoid else { return false }
       let rateWithout = Double(corpus.all.failures - with.failures) / Double(max(1, corpus.all.runs - with.runs))
       let excess = Double(with.failures) / Double(with.runs) - rateWithout
-      return draws.happens(withProbability: min(excess, point.plan.odds[.maxAvoidance]))
+      return draws.happens(withProbability: min(excess, Chance.maxAvoidance.probability))
     }
   }
 }

@@ -16,6 +16,7 @@ struct ExpectationEvaluator {
   let healing: HealingReport?
   /// The evaluation of the group; nil if the scenario does not ask for one.
   let group: GroupStudy?
+  let comparison: ServiceComparison?
   /// Whether a search generated the faults.
   let hasRandomFaults: Bool
   let violations: [Violation]
@@ -31,9 +32,8 @@ struct ExpectationEvaluator {
   let liveNodes: [Int]
   /// The nodes that were healed while the others remained faulty; nil if all nodes heal.
   let core: [Int]?
-  /// The reason why the cluster made no progress; nil unless client operations took too long to succeed again after
-  /// the faults.
-  let stall: Stall?
+  /// Why the cluster had no quorum while `recovers` waited for it; nil if it had one, or has recovered in time.
+  let quorumLoss: String?
   let marks: [MarkCount]
   let evaluation: HistoryEvaluation
   private var history: History { evaluation.history }
@@ -85,7 +85,7 @@ struct ExpectationEvaluator {
     case .isolation(let criterion): evaluation.result(of: criterion, reads)
     case .equalReplicas: equalReplicas
     case .recovers(let bound, let kinds):
-      RecoveryCheck(clients: clients, bound: bound, kinds: kinds, core: core).result(stall: stall)
+      RecoveryCheck(clients: clients, bound: bound, kinds: kinds, core: core).result(quorumLoss: quorumLoss)
     case .converges(let bound): converges(within: bound)
     case .recoversDuring(let kinds, let bound): recovers(during: kinds, within: bound)
     case .available(let grace, _): group?.availability.result(grace: grace) ?? unknownMembers
@@ -94,6 +94,7 @@ struct ExpectationEvaluator {
     case .measure(let bound): measure(bound)
     case .eventually(let check): eventually(check)
     case .noLeaks: noLeaks
+    case .noHarm: noHarm
     case .invariant(let invariant):
       processes?.invariants[invariant] ?? .inconclusive("not checked: no server started")
     case .sometimes(let awaited): sometimes(awaited)
@@ -400,6 +401,7 @@ extension Scenario.Expectation {
     case .measure(let bound): bound.measure.name
     case .eventually: "eventually"
     case .noLeaks: "no_leaks"
+    case .noHarm: "no_harm"
     case .invariant(let invariant): invariant.kind.rawValue
     case .sometimes: "sometimes"
     }
@@ -443,6 +445,13 @@ extension EventualCheck {
 // MARK: - Healing
 
 extension ExpectationEvaluator {
+  private var noHarm: CheckResult {
+    guard let healing else { return comparison?.harm ?? .inconclusive("not checked: there is no control loop") }
+    let served = clients.operations.filter(\.isServed).map(\.invoked)
+    return healing.harm.map { .violated($0) }
+      ?? .held("the clients fared no worse than without the loop", Evidence(.operations, at: served))
+  }
+
   func recovers(during kinds: [String], within bound: Nanoseconds) -> CheckResult {
     if let harm = healing?.harm { return .violated(harm) }
     let injections = healing?.injections.filter { kinds.contains($0.kind) } ?? []

@@ -131,11 +131,7 @@ struct LivenessEvaluator {
   /// Downgrades a recovery violation to inconclusive if the servers may not be the cause.
   func downgrade(_ finding: Finding, while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> Finding {
     guard finding.outcome == .violated, let report = processes?.settling else { return finding }
-    if finding.name == "eventually",
-      try run.scenario.baseline(seed: run.seed, while: shouldContinue)?.findings.contains(where: {
-        $0.symptom == finding.symptom
-      }) == true
-    {
+    if finding.name == "eventually", try failsWithoutFaults(finding, while: shouldContinue) {
       return Finding(inconclusive: finding.name, "\(finding.detail) (\(SettleReport.Failure.neverWorked))")
     }
     if finding.name == "recovers", let problem = setupProblem {
@@ -149,6 +145,14 @@ struct LivenessEvaluator {
       let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause ?? damage
     else { return finding }
     return Finding(inconclusive: finding.name, "\(finding.detail) (\(alternativeCause))")
+  }
+
+  private func failsWithoutFaults(_ finding: Finding, while shouldContinue: @escaping () -> Bool)
+    throws(Interrupted) -> Bool
+  {
+    guard clients.hadFaults else { return true }
+    let baseline = try run.scenario.baseline(seed: run.seed, while: shouldContinue)
+    return baseline?.findings.contains { $0.name == finding.name && $0.outcome != .passed } == true
   }
 
   /// Turns the first violation into an inconclusive finding if the system may not be its cause.

@@ -28,17 +28,15 @@ struct RecoveryCheck {
     recovery.times.filter { $0.lower > bound }.max { $0.time < $1.time }
   }
 
-  /// - Parameter stall: why a simulated cluster made no progress; nil if that is unknown.
-  func result(stall: Stall?) -> CheckResult {
+  /// - Parameter quorumLoss: why a simulated cluster had no quorum; nil if it had one, or if that is unknown.
+  func result(quorumLoss: String?) -> CheckResult {
     guard let recovery = clients.recovery(of: kinds) else {
       return .inconclusive("a fault was still active when the run ended")
     }
     let times = recovery.times
     if let late = latest(in: recovery) {
       let (detail, clues) = describe(late, recovery)
-      guard let stall else { return .violated(detail, clues: clues) }
-      let explained = "\(detail): \(stall.sentence)"
-      return stall.isUnavoidable ? .inconclusive(explained) : .violated(explained, clues: clues)
+      return quorumLoss.map { .inconclusive("\(detail): \($0)") } ?? .violated(detail, clues: clues)
     }
     if let relapse = recovery.relapse, relapse.provenLength > bound {
       let count = HumanFormat.count(UInt64(relapse.errors.count), "attempt")
@@ -47,7 +45,9 @@ struct RecoveryCheck {
     }
     let recovered = times.map { $0.since + $0.time }.max() ?? recovery.heal
     let outages = clients.timeline(of: kinds).filter { $0.invoked > recovered }.outages
-    if recovery.lastError != nil, let late = outages.first(where: { $0.length - $0.idleAfter > bound }) {
+    if clients.isReal || recovery.lastError != nil,
+      let late = outages.first(where: { $0.length - $0.idleAfter > bound })
+    {
       return .inconclusive("not checked: requests hung \((late.start..<late.end).text), while no fault was active")
     }
     if let open = times.first(where: { !$0.hasRecovered }) {
@@ -79,7 +79,7 @@ struct RecoveryCheck {
       return (detail + lastError(diagnosis.lastError.error), diagnosis.clues(names))
     }
     guard !late.hasRecovered else {
-      return ("\(text(late, recovery)), expected within \(text(bound))", [.kind("late")])
+      return ("\(text(late, recovery)), expected within \(text(bound))", [.kind("late")] + clues(late.lastError))
     }
     let detail = "no \(subject(late, recovery.times)) succeeded in the \(text(late, recovery))"
     return (detail + lastError(late.lastError), clues(late.lastError))

@@ -21,6 +21,8 @@ package struct Run: Sendable {
   /// Whether the run computes digests. A run without digests is faster, but cannot be compared with another run.
   package let digests: Bool
   package var requiredFaults = RequiredFaults.all
+  /// False for the runs that confirm another one's violation of `no_harm`.
+  private var confirmsHarm = true
 
   /// The faults that must take effect for a run to pass.
   package enum RequiredFaults: Sendable {
@@ -206,6 +208,7 @@ package struct Run: Sendable {
     let study = GroupStudy(clients, checker.group)
     let group = study?.record ?? checker.group
     let healing: HealingReport?
+    var comparison: ServiceComparison?
     do {
       healing = try checker.healing(
         in: scenario, seed: seed, recording, until: simulation.now, while: shouldContinue)
@@ -213,8 +216,9 @@ package struct Run: Sendable {
       if let study {
         // A mesh has its own versions of some measures.
         figures += study.figures.filter { !scenario.cluster.program.about.measures.contains($0.measure) }
-        figures += try ServiceComparison(run: self, clients: clients, record: group).figures(
-          canRepeat: isComplete && isReplayable, while: shouldContinue)
+        comparison = try ServiceComparison(
+          self, clients, group, canRepeat: isComplete && isReplayable, while: shouldContinue)
+        figures += comparison?.figures ?? []
       }
     } catch {
       return nil
@@ -246,22 +250,23 @@ package struct Run: Sendable {
       MarkCount(name: $0.name, count: $0.count?(recording) ?? own[$0] ?? 0)
     }
     marks += processes?.properties ?? []
-    var stall: Stall?
+    var quorumLoss: String?
     // Real processes are run only once.
     if processes == nil, let check = recoveryCheck, let since = check.missedSince {
-      guard case .read(let found) = self.stall(from: since, to: since + check.bound, while: shouldContinue) else {
+      let replay = QuorumLoss(
+        scenario: scenario, heal: since, deadline: since + check.bound, shouldContinue: shouldContinue)
+      guard case .success(let reason) = scenario.simulate(seed: seed, digests: false, for: replay) else {
         return nil
       }
-      stall = found
+      quorumLoss = reason
     }
     let faults = clients.faultsToCover(serverStarts: processes?.serverStarts ?? [:])
     let evaluator = ExpectationEvaluator(
-      clients: clients, healing: healing, group: study, hasRandomFaults: requiredFaults != .all,
-      violations: violations,
-      hitLimit: processes?.limit != nil || downgraded != nil,
-      figures: figures,
+      clients: clients, healing: healing, group: study, comparison: comparison,
+      hasRandomFaults: requiredFaults != .all, violations: violations,
+      hitLimit: processes?.limit != nil || downgraded != nil, figures: figures,
       spreads: spreads, requiredSpreads: requiredSpreads, spreadTerms: J.spreadTerms,
-      liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, evaluation: evaluation,
+      liveNodes: live, core: simulation.healedCore, quorumLoss: quorumLoss, marks: marks, evaluation: evaluation,
       linearizability: linearizability, processes: processes, faults: faults)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
@@ -285,7 +290,9 @@ package struct Run: Sendable {
     let extraFindings = (processes?.limit ?? downgraded).map { [$0] } ?? unchecked + defaults
     let expected =
       isComplete
-      ? try? evaluator.findings().map { try liveness.downgrade($0, while: shouldContinue) }
+      ? try? evaluator.findings().map {
+        try confirmed(liveness.downgrade($0, while: shouldContinue), while: shouldContinue)
+      }
       : evaluator.findings(stoppedAt: simulation.now)
     guard let expected else { return nil }
     var result = RunResult(
@@ -317,6 +324,28 @@ package struct Run: Sendable {
     guard (try? result.excuseMissingFeatures(while: shouldContinue)) != nil else { return nil }
     result.completeTelemetry(telemetry, healing, study)
     return result
+  }
+
+  /// After the first remediation, a run and its baseline have different luck in each election. Harm therefore counts
+  /// only if it occurs again with two of three other seeds.
+  private func confirmed(_ finding: Finding, while shouldContinue: @escaping () -> Bool) throws -> Finding {
+    guard confirmsHarm, finding.outcome == .violated, finding.name == Scenario.Expectation.noHarm.name else {
+      return finding
+    }
+    var outcomes: [Finding] = []
+    while outcomes.count(where: { $0.outcome == .violated }) < 2 {
+      var run = Run(
+        scenario, seed: seed &+ UInt64(outcomes.count + 1), telemetry: .off, budget: budget, digests: false)
+      run.requiredFaults = .none
+      run.confirmsHarm = false
+      outcomes += try run.perform(progress: { _ in shouldContinue() }).findings.filter { $0.name == finding.name }
+        .prefix(1)
+      guard outcomes.count(where: { $0.outcome != .violated }) == 2, let last = outcomes.last else { continue }
+      // A written scenario may depend on its seed, so its harm is not dismissed.
+      return requiredFaults == .all
+        ? Finding(inconclusive: finding.name, "\(finding.detail), but not with other seeds") : last
+    }
+    return finding
   }
 
   /// Returns the nodes that must make progress: all running nodes, or only the healed majority with `heal: core`.
@@ -633,51 +662,6 @@ extension Simulation where J: ProgramChecker {
     switch moment {
     case .time(let time): run(until: time, while: shouldContinue)
     case .event(let number): run(until: .never, budget: number, while: shouldContinue)
-    }
-  }
-}
-
-// MARK: - Stalls
-
-/// Diagnoses a stall by replaying the run up to the recovery deadline, because the cause may be gone by the end of
-/// the run.
-extension Run {
-  enum StallDiagnosis {
-    case read(Stall?)
-    case interrupted
-  }
-
-  func stall(from heal: Instant, to deadline: Instant, while shouldContinue: @escaping () -> Bool) -> StallDiagnosis
-  {
-    let wait = StallVisitor(scenario: scenario, heal: heal, deadline: deadline, shouldContinue: shouldContinue)
-    return scenario.simulate(seed: seed, digests: false, for: wait)
-  }
-
-  private struct StallVisitor: SimulationVisitor {
-    /// The number of times to check for a quorum between the healing of the faults and the recovery deadline.
-    static let quorumChecks: Int64 = 32
-
-    let scenario: Scenario
-    let heal: Instant
-    let deadline: Instant
-    let shouldContinue: () -> Bool
-
-    private func quorumLoss<P, J: ProgramChecker>(in simulation: Simulation<P, J>) -> QuorumLoss<P, J> {
-      // A mesh serves requests without its group.
-      let group = scenario.cluster.program.about.heals ? nil : simulation.checker.group
-      let voters = group?.memberships.last.map { scenario.nodes(named: $0.voters).map(\.index) }
-      return QuorumLoss(simulation, scenario, voters: voters)
-    }
-
-    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> StallDiagnosis where J.Watched == P {
-      var hadQuorum = false
-      guard simulation.run(until: heal, while: shouldContinue) != nil else { return .interrupted }
-      for check in 1...Self.quorumChecks {
-        let moment = deadline - (deadline - heal) / Self.quorumChecks * (Self.quorumChecks - check)
-        guard simulation.run(until: moment, while: shouldContinue) != nil else { return .interrupted }
-        hadQuorum = hadQuorum || quorumLoss(in: simulation).hasQuorum
-      }
-      return .read(hadQuorum ? J.stall(in: simulation, scenario) : quorumLoss(in: simulation).stall)
     }
   }
 }

@@ -27,15 +27,15 @@ package struct ClusterLayout: Codable, Sendable {
   /// Extracts the layout from settings that are `prepared`.
   package init(of healing: ClusterHealingSettings) {
     size = healing.size
-    zones = healing.nodesByZone.compactMap { hosts in
-      guard let first = hosts.first, let name = healing.zones[first] else { return nil }
-      return Zone(name: name, nodes: hosts.filter { $0.index < healing.loop.nodes })
+    zones = healing.nodesByDomain.dropLast().filter { !$0.hosts.isEmpty }.map {
+      Zone(name: $0.name, nodes: $0.hosts)
     }
   }
 
   /// Returns the `prepared` settings, or nil if the layout does not fit the nodes.
   package func prepare(_ healing: ClusterHealingSettings, nodes: [String]) -> ClusterHealingSettings? {
     guard size > 0, zones.flatMap(\.nodes).allSatisfy({ $0.index < nodes.count }) else { return nil }
-    return healing.prepared(size: size, nodes: nodes, zones: zones.map { ($0.name, $0.nodes) })
+    let domains = FailureDomains(zones: zones.map { HostGroup(name: $0.name, hosts: $0.nodes) })
+    return healing.prepared(size: size, nodes: nodes, domains: domains)
   }
 }

@@ -1,51 +1,11 @@
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlinePrimitives
-
-/// A node's report of the key owners that did not respond to its requests during one control loop cycle.
-public struct FailureReport: Hashable, Sendable {
-  /// The length of the cycle.
-  package let period: Nanoseconds
-  /// The owners with failures, in ascending order.
-  package let entries: [FailedCalls]
-  /// Whether the node knows that it lacks CPU time. Its own control loop then handles the failures of its callers.
-  package let isOverloaded: Bool
-
-  package init(period: Nanoseconds, entries: [FailedCalls], isOverloaded: Bool) {
-    self.period = period
-    self.entries = entries
-    self.isOverloaded = isOverloaded
-  }
-}
-
-/// Counts the requests that a node sends to key owners, and those that get no response.
-struct CallCounter: Sendable {
-  private var requests: UInt64 = 0
-  /// Never iterated without sorting.
-  private var failures: [NodeID: UInt64] = [:]
-
-  mutating func countRequest() { requests += 1 }
-
-  mutating func countFailure(of owner: NodeID) { failures[owner, default: 0] += 1 }
-
-  /// Returns the failures of the cycle that has ended, and resets the counts.
-  ///
-  /// - Parameter owners: the number of nodes that own keys.
-  mutating func takeFailures(owners: Int) -> [FailedCalls] {
-    defer { self = CallCounter() }
-    guard !failures.isEmpty else { return [] }
-    // A request can time out in a later cycle than the one in which it was sent.
-    let total = max(requests, failures.values.reduce(0, +))
-    return failures.sorted { $0.key < $1.key }.map { owner, count in
-      FailedCalls(owner: owner, share: UInt32(clamping: count * UInt64(owners) * 1_000_000 / total))
-    }
-  }
-}
 
 /// Finds the key owners that fail their callers although the failure detector does not declare them dead.
 ///
 /// The leader of the coordinator group averages the reports of all callers, so that one caller with a bad link cannot
-/// evict an owner. The approach follows Huang et al., "Capturing and Enhancing In Situ System Observability for Failure
-/// Detection", OSDI 2018.
+/// evict an owner.
 struct CallerView: Sendable {
   /// The recent failures of one owner.
   private struct Outages: Sendable {

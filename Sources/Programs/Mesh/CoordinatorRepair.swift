@@ -11,8 +11,8 @@ import FaultlineScenarios
 /// It has no timers or messages of its own. Raft's timers drive its cycles, and it observes the other coordinators
 /// through Raft's responses and the mesh's routes.
 struct CoordinatorRepair: Sendable {
-  /// The number of nodes in each zone that are offered to the healer as replacements.
-  private static let sparesPerZone = 3
+  /// The number of nodes in each failure domain that are offered to the healer as replacements.
+  private static let sparesPerDomain = 3
 
   private(set) var healer: ClusterHealer
   /// The healer's outputs in the current step, for the checker.
@@ -69,8 +69,8 @@ struct CoordinatorRepair: Sendable {
   }
 
   private func spares(where isSuitable: (NodeID) -> Bool) -> [NodeID] {
-    healer.settings.value.nodesByZone.flatMap { zone in
-      zone.filter { !damaged.contains($0) && isSuitable($0) }.prefix(Self.sparesPerZone)
+    healer.settings.value.nodesByDomain.flatMap { domain in
+      domain.hosts.filter { !damaged.contains($0) && isSuitable($0) }.prefix(Self.sparesPerDomain)
     }
   }
 
@@ -111,7 +111,7 @@ struct CoordinatorRepair: Sendable {
 extension HealingSettings {
   private static let maxRepairInterval = Nanoseconds.seconds(2)
   private static let minCyclesBeforeReplacement: Int64 = 4
-  /// A coordinator reports a lost quorum if it knows no leader for this many minimum election timeouts.
+  /// A coordinator reports an outage if it knows no leader for this many minimum election timeouts.
   private static let leaderlessTimeouts = 10.0
 
   /// The settings of the loop that repairs the coordinator group.
@@ -131,7 +131,7 @@ extension HealingSettings {
       settings.loop.system.sensors[index].limit =
         switch sensor.metric {
         case .silence, .lag: silence.seconds
-        case .quorumLoss: rules.timing.minElectionTimeout.seconds * Self.leaderlessTimeouts
+        case .unserved: rules.timing.minElectionTimeout.seconds * Self.leaderlessTimeouts
         default: sensor.limit
         }
     }
@@ -141,6 +141,6 @@ extension HealingSettings {
   mutating func prepareRepair(in cluster: Scenario.Cluster) {
     repair = Boxed(
       repairSettings.prepared(
-        size: coordinators.count, nodes: cluster.nodes, zones: cluster.zones.map { ($0.name, $0.hosts) }))
+        size: coordinators.count, nodes: cluster.nodes, domains: cluster.failureDomains))
   }
 }

@@ -28,13 +28,6 @@ extension HealingSettings {
         "remediations", \.remediations, .integer(1...1_000),
         "The maximum number of restarts, failovers and quarantines of one node in six hours.")
     }
-    let storm = Section(
-      "When to pause restarts, failovers and quarantines because three nodes need them at once.", StormRule()
-    ) {
-      Key(
-        "within", \.window, time,
-        "The time window for detecting an incident storm. Every disruptive remediation is delayed by this time.")
-    }
     var loop = LoopSettings.standard
     loop.policy = .guarded
     return Section(
@@ -96,10 +89,10 @@ extension HealingSettings {
         "reference/healing.md#limiting-disruption"
       )
       .otherwise("`none`").listing(limit)
-      Key("storm", \.loop.storm, storm.format.orNil("none"), storm.explanation).page(
-        "reference/healing.md#limiting-disruption"
-      )
-      .otherwise("`none`").listing(storm)
+      Key(
+        "storm", \.loop.stormWindow, time.orNil("none"),
+        "Pauses restarts, failovers and quarantines if three nodes need them within this time, and delays each by it."
+      ).page("reference/healing.md#limiting-disruption").otherwise("`none`")
       Key(
         "remediations", \.loop.remediations, .remediations(of: .mesh), "The remediation actions that nodes may use."
       )

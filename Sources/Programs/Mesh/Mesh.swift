@@ -1,3 +1,4 @@
+import FaultlineHealing
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives

@@ -1,4 +1,5 @@
 import FaultlineControlLoop
+import FaultlineHealing
 import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
@@ -160,32 +161,18 @@ public struct MeshPacket: Hashable, Sendable {
 extension FailureReport {
   /// The first byte of an encoded report.
   private static let tag: UInt8 = 7
-  /// The longest period that is decoded, in nanoseconds. Sums of such periods do not overflow.
-  private static let maxPeriod: UInt64 = 1 << 60
 
   fileprivate var bytes: [UInt8] {
     var writer = WireWriter()
     writer.write(Self.tag)
-    writer.write(UInt64(period.count))
-    writer.write(UInt8(isOverloaded ? 1 : 0))
-    writer.write(UInt32(entries.count))
-    for entry in entries {
-      writer.write(entry.owner.rawValue)
-      writer.write(entry.share)
-    }
+    encode(into: &writer)
     return writer.bytes
   }
 
   fileprivate static func decode(from reader: inout WireReader) throws(WireError) -> FailureReport {
     let position = reader.position
     guard try reader.byte() == tag else { throw WireError(position: position, expected: "a failure report") }
-    let period = Nanoseconds(Int64(min(try reader.word64(), maxPeriod)))
-    let isOverloaded = try reader.flag()
-    var entries: [FailedCalls] = []
-    for _ in 0..<(try reader.word32()) {
-      entries.append(FailedCalls(owner: NodeID(try reader.word32()), share: try reader.word32()))
-    }
-    return FailureReport(period: period, entries: entries, isOverloaded: isOverloaded)
+    return try FailureReport(from: &reader)
   }
 
   fileprivate var summary: String {

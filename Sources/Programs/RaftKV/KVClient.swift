@@ -44,12 +44,17 @@ package struct KVClient: Sendable {
   private var timerAt: Instant?
   /// The known voters; nil unless the cluster heals itself.
   private var directory: VoterDirectory?
+  /// Nil unless this client reports to the control loop.
+  private var reporter: ClientReporter?
 
   init(id: NodeID, settings: RaftKVSettings) {
     self.settings = settings
     policy = settings.calls
     leader = NodeID(id.rawValue % UInt32(settings.servers))
-    if settings.healing != nil {
+    if let healing = settings.healing {
+      if id.index < settings.servers + ClientReporter.maxReporters {
+        reporter = ClientReporter(interval: healing.value.interval)
+      }
       directory = VoterDirectory(voters: settings.voters, servers: settings.servers)
       leader = settings.voters[id.index % settings.voters.count]
     }
@@ -64,11 +69,17 @@ package struct KVClient: Sendable {
       handle(response, from: sender.host, &context, &effects)
     case .message(.sessionOpened(let answer), let sender):
       handle(answer, from: sender.host, &context, &effects)
-    case .message(.healing(let message), _):
+    case .message(.healing(let message), let sender):
+      if case .probeReply(let sentAt, _) = message.content {
+        reporter?.receivedReply(from: sender.host, sentAt: sentAt, at: context.monotonic)
+      }
       guard case .voters(let voters, let commit) = message.content else { return }
       directory?.update(voters, commit: commit)
       // A removed server would serve stale reads forever.
       if !voters.contains(replica) { replica = next(after: replica) }
+    case .timerFired(ClientReporter.timer):
+      let oldest = open.first.map { ($0.server, $0.call.deadline - settings.timeout) }
+      reporter?.cycle(voters: directory?.voters ?? [], oldest: oldest, at: context.monotonic, &effects)
     case .timerFired:
       timerAt = nil
       wake(&context, &effects)
@@ -96,6 +107,7 @@ extension KVClient {
     _ request: RequestID, _ operation: KVOperation, _ context: inout StepContext, _ effects: inout Effects<RaftKV>
   ) {
     let now = context.monotonic
+    reporter?.start(at: now, &effects)
     if directory?.isStale(at: now) == true {
       for server in directory!.refresh(from: leader, at: now) {
         effects.send(KVMessage(.listVoters), to: Endpoint(server))
@@ -118,7 +130,7 @@ extension KVClient {
     let isKnown = !open[position].call.isUncertain || open[position].session == session.id
     guard !needsSession || isKnown || policy.repeats == .always else {
       open[position].call.end()
-      return finish(position, KVOutcome(.unknown), &effects)
+      return finish(position, KVOutcome(.unknown), context, &effects)
     }
     if needsSession, session.id == 0 {
       open[position].call.wait()
@@ -151,12 +163,12 @@ extension KVClient {
       endAttempt(position, nil, context, &effects)
       if open[position].operation.read?.needsLeader ?? true { leader = server }
       if suspect == server { suspect = nil }
-      finish(position, outcome, &effects)
+      finish(position, outcome, context, &effects)
     case .outcome(let outcome):
       guard isInFlight else { return }
       if policy.deliversOnce, !open[position].call.isUncertain {
         endAttempt(position, .refused, context, &effects)
-        finish(position, outcome, &effects)
+        finish(position, outcome, context, &effects)
       } else {
         fail(position, .refused, &context, &effects)
       }
@@ -208,7 +220,7 @@ extension KVClient {
       schedule(open[position].call.due, context, &effects)
     case .giveUp:
       let isRefused = !open[position].call.isUncertain && !failure.isUncertain(policy)
-      finish(position, KVOutcome(isRefused ? .refused : .unknown), &effects)
+      finish(position, KVOutcome(isRefused ? .refused : .unknown), context, &effects)
     }
   }
 
@@ -228,7 +240,7 @@ extension KVClient {
     while let first = open.first, first.call.deadline <= now {
       let isRefused = !first.call.isUncertain && first.call.phase != .inFlight
       if first.call.phase == .inFlight { endAttempt(0, .timedOut, context, &effects) }
-      finish(0, KVOutcome(isRefused ? .refused : .unknown), &effects)
+      finish(0, KVOutcome(isRefused ? .refused : .unknown), context, &effects)
     }
     forEachOpen { client, position in
       guard client.open[position].call.due <= now else { return }
@@ -244,8 +256,13 @@ extension KVClient {
     if let pendingOpen = session.pendingOpen { schedule(pendingOpen.call.due, context, &effects) }
   }
 
-  private mutating func finish(_ position: Int, _ outcome: KVOutcome, _ effects: inout Effects<RaftKV>) {
+  private mutating func finish(
+    _ position: Int, _ outcome: KVOutcome, _ context: StepContext, _ effects: inout Effects<RaftKV>
+  ) {
     let each = open.remove(at: position)
+    reporter?.count(
+      requestTo: each.server,
+      latency: outcome.kind == .ok ? context.monotonic - (each.call.deadline - settings.timeout) : nil)
     effects.append(.reply(each.request, outcome))
   }
 

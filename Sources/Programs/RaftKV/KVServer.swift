@@ -32,6 +32,10 @@ package struct KVServer: Sendable {
   /// Whether the control loop takes part in the current step. Other steps do not touch it, which keeps them fast.
   private(set) var isHealingStep = false
   private var syncTimer = SyncTimer()
+  /// The sync in flight, if syncs block the server.
+  private var blockingSync: (token: WriteToken, since: Instant)?
+  /// The sync for which the messages of the current step must wait.
+  private var blockedBy: WriteToken?
   /// The client requests that wait for CPU time, in order.
   private var working = Outbox<(request: KVRequest, client: Endpoint)>()
   var waiting = KVWaiting()
@@ -55,6 +59,8 @@ package struct KVServer: Sendable {
     let now = context.monotonic
     trace.beginStep(context)
     isHealingStep = false
+    // What is sent in the instant in which a sync begins belongs to the same batch, and leaves at once.
+    if let blockingSync, blockingSync.since < now { blockedBy = blockingSync.token }
     switch input {
     case .started(let recovered):
       guard recover(recovered) else {
@@ -105,6 +111,7 @@ package struct KVServer: Sendable {
     case .timerFired(let timer): host.timerFired(timer, &raft, at: now, &effects)
     case .writeCompleted(let token):
       syncTimer.completed(at: now)
+      (blockingSync, blockedBy) = (nil, nil)
       raft.writeCompleted(token.rawValue, at: now, &host.actions)
       if trace.isTraced { trace.writeCompleted(token.rawValue, &effects.telemetry) }
     case .writeFailed:
@@ -211,7 +218,7 @@ package struct KVServer: Sendable {
     _ effects: inout Effects<RaftKV>
   ) {
     effects.send(
-      .response(KVResponse(request: request, attempt: attempt, answer: answer)), to: client)
+      .response(KVResponse(request: request, attempt: attempt, answer: answer)), to: client, after: blockedBy)
   }
 
   private func respond(
@@ -220,7 +227,8 @@ package struct KVServer: Sendable {
   ) {
     let leader = raft.referral == raft.id ? nil : raft.referral
     effects.send(
-      .sessionOpened(SessionResponse(requestID: requestID, session: session, leader: leader)), to: client)
+      .sessionOpened(SessionResponse(requestID: requestID, session: session, leader: leader)), to: client,
+      after: blockedBy)
   }
 
   /// Applies the committed entries up to `last`, and responds to the clients that waited for them.
@@ -350,7 +358,7 @@ extension KVServer {
         ? trace.sending(message, to: peer, after: after, raft, at: context.monotonic, &effects.telemetry) : nil
       let header = versions.header(to: peer, optimistic: message.needsOptimisticVersion)
       let to = Endpoint(peer)
-      let write = after.map(WriteToken.init)
+      let write = after.map(WriteToken.init) ?? blockedBy
       if header.version == .newest {
         effects.send(.raft(message, header), to: to, after: write, under: span)
       } else if let older = downgrade(message, in: header.version) {
@@ -360,6 +368,7 @@ extension KVServer {
     case .install(let snapshot): install(snapshot, &effects)
     case .sync(let number):
       syncTimer.started(at: context.monotonic)
+      if settings.blocksOnSync { blockingSync = (WriteToken(number), context.monotonic) }
       host.sync(WriteToken(number), &effects)
     case .commit(let last): apply(upTo: last, context, &effects)
     case .readable(let ticket, let index):

@@ -136,6 +136,8 @@ public struct RaftKVSettings: Hashable, Sendable {
   package var externalPolicies: [Policy] = []
   /// The CPU time that a server needs for each client request.
   package var requestWork = Nanoseconds.zero
+  /// Whether a server holds back its messages while it syncs, as the `Ready` loop of etcd does.
+  package var blocksOnSync = false
 
   /// Creates the settings for a cluster.
   ///
@@ -310,6 +312,7 @@ extension RaftKV {
       servers: servers, rules: section.rules, sessions: section.sessions, wireVersion: section.wireVersion,
       snapshots: section.snapshots, voters: section.voters)
     settings.initialCandidate = section.begin.leader
+    settings.blocksOnSync = section.blocksOnSync
     settings.healing = section.healing.map(Boxed.init)
     self.init(server: id, settings: settings)
   }
@@ -320,6 +323,7 @@ extension RaftKV {
     var section = RaftSettings(
       rules: settings.rules, sessions: settings.sessions, snapshots: settings.snapshots, wireVersion: wireVersion)
     section.voters = settings.voters
+    section.blocksOnSync = settings.blocksOnSync
     section.begin.leader = settings.initialCandidate
     section.healing = settings.healing?.value
     return section

@@ -8,17 +8,6 @@ public struct RemediationLimit: Hashable, Sendable {
   package init() {}
 }
 
-/// Detects incident storms. If `nodes` nodes need a disruptive remediation within `window`, they probably share a
-/// root cause that the remediations cannot fix. The loops then alert an operator and wait for `pause` before they
-/// act. Every disruptive remediation is delayed by `window`, so that a storm is detected in time.
-public struct StormRule: Hashable, Sendable {
-  public let nodes = 3
-  public package(set) var window = Nanoseconds.seconds(5)
-  public let pause = Nanoseconds.seconds(120)
-
-  package init() {}
-}
-
 /// A request to an `Advisor` to choose a remediation for an incident.
 public struct Question: Hashable, Sendable {
   public let asker: NodeID
@@ -73,18 +62,17 @@ public enum Advice: Hashable, Sendable {
 
 extension LoopSettings {
   func needsAdvice(on remediations: [Remediation], against cause: Cause) -> Bool {
-    system.checksRemediations || mayCauseStorm(remediations)
-      || policy != .playbook && cause.isFault
+    mayCauseStorm(remediations) || policy != .playbook && cause.isFault
   }
 
   /// Returns how long an advisor takes to respond to `question`.
   func time(toAnswer question: Question) -> Nanoseconds {
-    max(decisionLatency, mayCauseStorm(question.remediations) ? storm?.window ?? .zero : .zero)
+    max(decisionLatency, mayCauseStorm(question.remediations) ? stormWindow ?? .zero : .zero)
   }
 
   /// Returns whether storm detection is enabled and the policy could choose a disruptive remediation.
   func mayCauseStorm(_ remediations: [Remediation]) -> Bool {
-    storm != nil && remediations.contains(where: \.isDisruptive)
+    stormWindow != nil && remediations.contains(where: \.isDisruptive)
   }
 }
 
@@ -125,15 +113,15 @@ public struct Advisor: Sendable {
 
   public mutating func take(_ question: Question, _ settings: LoopSettings, at now: Instant) {
     pending.append(Pending(question: question, due: now + settings.time(toAnswer: question)))
-    guard let storm = settings.storm, settings.mayCauseStorm(question.remediations) else { return }
+    guard let window = settings.stormWindow, settings.mayCauseStorm(question.remediations) else { return }
     affectedNodes.removeAll { $0.until < now }
     guard !affectedNodes.contains(where: { $0.node == question.subject }) else { return }
-    affectedNodes.append(AffectedNode(node: question.subject, until: now + storm.window))
-    guard now < pausedUntil || affectedNodes.count(where: { !$0.isReported }) >= storm.nodes else { return }
-    if now >= pausedUntil { pausedUntil = now + storm.window + storm.pause }
+    affectedNodes.append(AffectedNode(node: question.subject, until: now + window))
+    guard now < pausedUntil || affectedNodes.count(where: { !$0.isReported }) >= settings.stormNodes else { return }
+    if now >= pausedUntil { pausedUntil = now + window + settings.stormPause }
     // These nodes retry when the pause ends, which must not count as a new storm.
     for index in affectedNodes.indices {
-      affectedNodes[index].until = pausedUntil + storm.pause
+      affectedNodes[index].until = pausedUntil + settings.stormPause
       affectedNodes[index].isReported = true
     }
   }

@@ -63,7 +63,7 @@ public struct Analyzer: Hashable, Sendable {
     let isBreach = reading.value > limit
     guard let index = symptoms.firstIndex(where: { $0.series == series }) else {
       guard isBreach else { return true }
-      let isSevere = settings.isSevere(reading)
+      let isSevere = reading.value >= settings.system[series.metric]?.severe ?? .max
       insert(Symptom(series: series, isConfirmed: isSevere, run: isSevere ? 0 : 1))
       return false
     }

@@ -7,7 +7,7 @@ extension Metric {
   public static var lag: Metric { Metric(17) }
   /// The seconds that the node needs for a round trip to a majority.
   public static var roundTrip: Metric { Metric(18) }
-  /// The leader's `roundTrip`, as a multiple of that of the fastest healthy voter.
+  /// The leader's delays, as a multiple of those of its successor. It is at most `speedup`, if that is known.
   public static var slowness: Metric { Metric(19) }
   /// The number of live members that the node cannot reach.
   public static var unreachablePeers: Metric { Metric(20) }
@@ -29,8 +29,20 @@ extension Metric {
   public static var revoked: Metric { Metric(28) }
   /// How many voters the cluster lacks. The leader has this value.
   public static var missingVoters: Metric { Metric(29) }
-  /// The seconds for which the loop has seen no quorum. The node that runs the loop has this value.
-  public static var quorumLoss: Metric { Metric(30) }
+  /// The seconds for which the loop has seen no working service. The node that runs the loop has this value.
+  public static var unserved: Metric { Metric(30) }
+  /// The number of clients with which the node exchanges messages.
+  public static var callers: Metric { Metric(31) }
+  /// The median seconds that these clients need for a round trip to the node.
+  public static var callerRoundTrip: Metric { Metric(32) }
+  /// The median seconds that the clients report for their requests.
+  public static var callerLatency: Metric { Metric(33) }
+  /// The fraction of the clients whose requests mostly fail.
+  public static var failingCallers: Metric { Metric(34) }
+  /// How many times faster the leader's successor is expected to serve the clients; 0 if no client reports.
+  public static var speedup: Metric { Metric(35) }
+  /// How many times slower the clients are served than before a recent leadership transfer. The leader has this value.
+  public static var regression: Metric { Metric(36) }
 }
 
 extension Cause {
@@ -46,7 +58,8 @@ extension Cause {
   public static var identityExpiring: Cause { Cause(25, "identity_expiring") }
   public static var identityRevoked: Cause { Cause(26, "identity_revoked") }
   public static var tooFewVoters: Cause { Cause(27, "too_few_voters") }
-  public static var quorumLost: Cause { Cause(28, "quorum_lost") }
+  public static var serviceDown: Cause { Cause(28, "service_down") }
+  public static var harmfulTransfer: Cause { Cause(30, "harmful_transfer") }
 }
 
 extension Remediation {
@@ -83,7 +96,11 @@ extension ManagedSystem {
         Sensor(.identityAge, "identity_age", above: 0.75, .identityExpiring),
         Sensor(.revoked, "revoked", above: 0, .identityRevoked),
         Sensor(.missingVoters, "missing_voters", above: 0, .tooFewVoters),
-        Sensor(.quorumLoss, "quorum_loss", unit: "s", above: 3, .quorumLost),
+        Sensor(.unserved, "unserved", unit: "s", above: 3, severe: Metric.unserved.sample(5), .serviceDown),
+        Sensor(.callers, "callers"), Sensor(.callerRoundTrip, "caller_round_trip", unit: "s"),
+        Sensor(.callerLatency, "caller_latency", unit: "s"), Sensor(.failingCallers, "failing_callers"),
+        Sensor(.speedup, "speedup"),
+        Sensor(.regression, "regression", above: 2, .harmfulTransfer),
       ],
       remediations: [.transferLeadership, .restart, .rebuild, .replace, .remove, .addVoter, .renewIdentity],
       playbook: [
@@ -99,9 +116,10 @@ extension ManagedSystem {
         Entry(.identityExpiring, [.renewIdentity, .replace]),
         Entry(.identityRevoked, [.renewIdentity, .transferLeadership, .replace]),
         Entry(.tooFewVoters, [.addVoter]),
-        Entry(.quorumLost, []),
+        Entry(.serviceDown, [.transferLeadership]),
+        Entry(.harmfulTransfer, [.transferLeadership]),
       ])
-    system.checksRemediations = true
+    system.rounds = nil
     return system
   }()
 }

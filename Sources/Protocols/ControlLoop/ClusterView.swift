@@ -16,8 +16,8 @@ public struct ClusterView: Hashable, Sendable {
     public let role: Role
     /// Whether the node responds to the loop.
     public let isReachable: Bool
-    /// The name of the node's zone; nil if it has none.
-    public package(set) var zone: String?
+    /// The names of the node's zone and rack, as far as it has them.
+    public package(set) var domains: [String] = []
     /// Whether the node has all entries that were committed one cycle ago.
     public package(set) var isCaughtUp = false
     /// Whether the node is behind, but has received entries or a part of a snapshot since the last cycle.
@@ -62,6 +62,10 @@ public struct ClusterView: Hashable, Sendable {
   public package(set) var size = 0
   /// The leader's commit index.
   package var commit: UInt64 = 0
+  /// Whether the loop's own node has entries beyond `commit`.
+  package var hasUncommittedEntries = false
+  /// For how long most clients say that they have not been served.
+  package var reportedOutage = Nanoseconds.zero
   /// Whether a configuration is joint or not yet committed.
   package var isChanging = false
   /// Whether a quorum also requires a leader. A loop outside of the cluster has no other evidence that the voters

@@ -374,7 +374,7 @@ extension ControlLoop {
     incidents[index].state = .open
     incidents[index].tried = []
     incidents[index].refused = []
-    incidents[index].round = max(shared.value.rounds - 1, 0)
+    incidents[index].round = (shared.value.system.rounds ?? 1) - 1
   }
 
   /// Revokes an incident's throttle, and allows the policy to apply it again.

@@ -185,7 +185,7 @@ public struct Executor: Hashable, Sendable {
   ) -> ActionResult {
     let action = actions.remove(at: index)
     // Requests that a safeguard refused must not use up the rate limit, and so delay a safe remediation.
-    if outcome == .refused, settings.system.checksRemediations, let start = starts.lastIndex(of: action.began) {
+    if outcome == .refused, let start = starts.lastIndex(of: action.began) {
       starts.remove(at: start)
     }
     let old = breakers.firstIndex { $0.remediation == action.remediation }

@@ -13,6 +13,9 @@ struct Justification {
   private static let likelyOverload = 1.1
   private static let clearOverload = 1.2
   private static let maxUnserved = 0.05
+  /// A transfer for the clients' sake must promise them more than the first factor, and any other more than the second.
+  private static let clearSpeedup = 1.5
+  private static let tolerableSpeedup = 0.5
 
   private let question: Question
   private let settings: LoopSettings
@@ -26,9 +29,10 @@ struct Justification {
   /// The candidate remediations, in their original order, without those that could do much more harm than the fault
   /// itself.
   var remediations: [Remediation] {
-    guard situation.isMeasured else {
-      return question.remediations.filter { question.unsafeRemediations[$0] == nil }
+    if let subject = question.cluster?[question.subject] {
+      return question.remediations.filter { question.unsafeRemediations[$0] == nil && helps($0, subject) }
     }
+    guard situation.isMeasured else { return question.remediations }
     let cause = question.cause
     return question.remediations.filter { remediation in
       switch remediation {
@@ -46,6 +50,14 @@ struct Justification {
       default: true
       }
     }
+  }
+
+  /// Returns whether the service or the redundancy of a cluster is at risk, and the remediation should lower that risk.
+  private func helps(_ remediation: Remediation, _ subject: ClusterView.Member) -> Bool {
+    guard remediation == .transferLeadership else { return question.cause != .cpuStarved || !subject.isCaughtUp }
+    guard subject[.speedup] > 0, question.cause != .harmfulTransfer else { return true }
+    let risksOnlyService = [.slowLeader, .cpuStarved, .serviceDown].contains(question.cause)
+    return subject[.speedup] > (risksOnlyService ? Self.clearSpeedup : Self.tolerableSpeedup)
   }
 
   private var isIdle: Bool { situation[.keyShare] == 0 }

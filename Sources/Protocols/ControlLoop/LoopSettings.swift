@@ -54,9 +54,6 @@ public struct LoopSettings: Hashable, Sendable {
   public let endShare: Int64 = 900_000
   /// The number of consecutive samples required to confirm or clear a symptom.
   public let confirmations = 2
-  /// The CPU utilization and the share of failed dependency calls, in ppm, from which one sample confirms a symptom.
-  let severeCPU: Int64 = 950_000
-  let severeFailures: Int64 = 300_000
   /// How far the adaptive latency limit must be above the mean latency, as a multiple of the mean deviation. The
   /// adaptive limit applies only if no absolute limit is set.
   public let latencyDeviations = 6
@@ -79,8 +76,6 @@ public struct LoopSettings: Hashable, Sendable {
   public package(set) var remediations = RemediationSet.all
   /// The minimum time between the end of a remediation and its next use on the same subject.
   public package(set) var cooldown = Nanoseconds.seconds(30)
-  /// The maximum number of passes through an incident's candidate remediations.
-  public let rounds = 2
   public package(set) var policy = Policy.playbook
   /// The virtual time that the policy takes for each decision.
   public package(set) var decisionLatency = Nanoseconds.zero
@@ -99,7 +94,11 @@ public struct LoopSettings: Hashable, Sendable {
   public let adviceTimeout = Nanoseconds.seconds(2)
   /// The rate limit for disruptive remediations; nil for no limit.
   public package(set) var limit: RemediationLimit?
-  public package(set) var storm: StormRule?
+  /// If `stormNodes` nodes need a disruptive remediation within this time, they probably share a cause that it cannot
+  /// fix. The loops then alert an operator, and wait for `stormPause`. Nil turns this off.
+  public package(set) var stormWindow: Nanoseconds?
+  let stormNodes = 3
+  let stormPause = Nanoseconds.seconds(120)
   /// How long the loop waits for a completed action to take effect before it escalates.
   public package(set) var remediationTimeout = Nanoseconds.seconds(15)
   /// The delay before the loop retries an incident that ran out of remediations.
@@ -125,23 +124,9 @@ public struct LoopSettings: Hashable, Sendable {
 
   public static let standard = LoopSettings()
 
-  /// Whether the loop skips the waits that only protect against needless remediations. The `playbook` policy needs
-  /// them, because it does not check whether a remediation is justified.
-  var reactsEarly: Bool { policy != .playbook && !system.checksRemediations }
-
   /// Returns whether a node with this fault hands over its keys first, and restarts only if the fault lasts.
   func defersRestart(against cause: Cause) -> Bool {
     restartLosesClients && (cause == .runaway || cause == .memoryPressure) && remediations.contains(.failover)
-      && reactsEarly
-  }
-
-  /// Returns whether a single abnormal reading is enough to confirm a symptom.
-  func isSevere(_ reading: Reading) -> Bool {
-    switch reading.series.metric {
-    case .cpu: reading.value >= severeCPU && reactsEarly
-    case .upstream, .nameService: reading.value >= severeFailures && reactsEarly
-    default: false
-    }
   }
 
   /// Returns the time between loop cycles in the given mode.

@@ -25,10 +25,14 @@ public struct Sensor: Hashable, Sendable {
   public package(set) var limit: Double?
   /// The cause that a symptom directly indicates; nil if further analysis is required.
   public let cause: Cause?
+  /// The sample value from which a symptom needs no confirmation; nil if it always does.
+  package let severe: Int64?
 
   package init(
-    _ metric: Metric, _ name: String, unit: String = "", above limit: Double? = nil, _ cause: Cause? = nil
+    _ metric: Metric, _ name: String, unit: String = "", above limit: Double? = nil, severe: Int64? = nil,
+    _ cause: Cause? = nil
   ) {
+    self.severe = severe
     self.metric = metric
     self.name = name
     self.unit = unit
@@ -62,9 +66,9 @@ public struct ManagedSystem: Hashable, Sendable {
   public package(set) var sensors: [Sensor]
   public package(set) var remediations: [Remediation]
   public package(set) var playbook: [Entry]
-  /// Whether the program checks each remediation against the current state before it is chosen. The loop then asks
-  /// about every decision, and keeps offering remediations that have failed.
-  package var checksRemediations = false
+  /// The number of passes through an incident's remediations before the loop gives up. Nil suits a system whose
+  /// safeguards decide when a remediation may be repeated.
+  package var rounds: Int? = 2
 
   package init(sensors: [Sensor], remediations: [Remediation], playbook: [Entry]) {
     self.sensors = sensors

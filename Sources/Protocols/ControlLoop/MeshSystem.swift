@@ -88,11 +88,12 @@ extension ManagedSystem {
   /// A node of a service mesh.
   public static let mesh = ManagedSystem(
     sensors: [
-      Sensor(.cpu, "cpu"), Sensor(.ownCPU, "own_cpu"), Sensor(.memory, "memory"), Sensor(.queue, "queue"),
+      Sensor(.cpu, "cpu", severe: 950_000), Sensor(.ownCPU, "own_cpu"), Sensor(.memory, "memory"),
+      Sensor(.queue, "queue"),
       Sensor(.latency, "latency"), Sensor(.loss, "loss"), Sensor(.liveness, "liveness"),
       Sensor(.service, "service"),
-      Sensor(.upstream, "upstream_failures", .upstreamFailure),
-      Sensor(.nameService, "name_service_failures", .nameServiceFailure),
+      Sensor(.upstream, "upstream_failures", severe: 300_000, .upstreamFailure),
+      Sensor(.nameService, "name_service_failures", severe: 300_000, .nameServiceFailure),
       Sensor(.disk, "disk_failures", .diskPressure), Sensor(.demand, "demand", .idle),
       Sensor(.responsiveness, "responsiveness", .unresponsive),
     ],

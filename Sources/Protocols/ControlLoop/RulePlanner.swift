@@ -104,7 +104,7 @@ public struct RulePlanner: Planning, Hashable {
     // An out-of-service node returns to service regardless of the policy.
     guard settings.policy != .none || !incident.cause.isFault else { return [] }
     let entry = settings.system[incident.cause]
-    if settings.system.checksRemediations {
+    guard let rounds = settings.system.rounds else {
       let all = entry.remediations.filter(settings.remediations.contains)
       return all.filter { !incident.tried.contains($0) } + all.filter(incident.tried.contains)
     }
@@ -112,7 +112,7 @@ public struct RulePlanner: Planning, Hashable {
       .optional.subtracting(context.possible))
     let all = entry.remediations.filter(allowed.contains)
     let untried = all.filter { !incident.tried.contains($0) }
-    let base = untried.isEmpty && incident.round + 1 < settings.rounds ? all : untried
+    let base = untried.isEmpty && incident.round + 1 < rounds ? all : untried
     // A risky remediation is offered only as an alternative, never as the last remaining option.
     guard !base.isEmpty, settings.policy != .playbook else { return base }
     return base + entry.risky.filter(allowed.subtracting(incident.tried).contains)
@@ -127,7 +127,7 @@ public struct RulePlanner: Planning, Hashable {
     }
     guard outcome != .refused, settings.cooldown > .zero else { return }
     // A fault that returns would do more harm during the cooldown than repeating a revocable remediation does.
-    if remediation.isRevocable, outcome == .done, settings.reactsEarly { return }
+    if remediation.isRevocable, outcome == .done { return }
     cooldowns.removeAll { $0.end <= now || ($0.remediation == remediation && $0.subject == subject) }
     cooldowns.append(Cooldown(remediation: remediation, subject: subject, end: now + settings.cooldown))
   }

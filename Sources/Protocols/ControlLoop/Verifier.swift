@@ -51,7 +51,7 @@ extension Incident {
     _ evidence: IncidentEvidence, _ context: LoopContext, _ settings: LoopSettings, at now: Instant
   ) -> IncidentVerdict {
     if let finalVerdict = finalVerdict(evidence, context) { return finalVerdict }
-    let shedsLoad = inForce.contains(.throttle) && cause != .memoryPressure && settings.reactsEarly
+    let shedsLoad = inForce.contains(.throttle) && cause != .memoryPressure
     if shedsLoad, evidence.hasIdleCPU, state == .open || isRecovering { return .unthrottle }
     // Once the overload is over, the throttle itself is what keeps rejecting requests.
     if shedsLoad, evidence.isClear { return .close }

@@ -27,7 +27,7 @@ package struct ClusterHealer: Sendable {
 
   private var effects = Outbox<LoopEffect>()
   private var advisor = Advisor()
-  private var monitor = ClusterMonitor()
+  private var monitor: ClusterMonitor
   private var history = DecisionHistory()
   private var running: RemediationProcedure?
   private var isResponsible = false
@@ -38,6 +38,7 @@ package struct ClusterHealer: Sendable {
   package init(id: NodeID, settings: Boxed<ClusterHealingSettings>) {
     precondition(settings.value.size > 0, "the settings must be prepared")
     self.settings = settings
+    monitor = ClusterMonitor(id: id)
     loop = StandardLoop(id: id, settings: Boxed(settings.value.loop))
   }
 
@@ -52,7 +53,7 @@ package struct ClusterHealer: Sendable {
   /// Runs one cycle.
   ///
   /// - Parameters:
-  ///   - decides: whether this loop manages the cluster now. Otherwise it only observes, and reports a lost quorum.
+  ///   - decides: whether this loop manages the cluster now. Otherwise it only observes, and alerts if the service is down.
   ///   - draw: returns a random number below its argument.
   package mutating func cycle(_ observed: ClusterView, decides: Bool, at now: Instant, draw: (UInt64) -> UInt64) {
     view = observed
@@ -75,6 +76,7 @@ package struct ClusterHealer: Sendable {
   /// Records a committed decision of any leader, and starts the remediation if it is this loop's own.
   package mutating func committed(_ decision: HealingDecision, at now: Instant) {
     history.record(decision, at: now)
+    if decision.remediation == .transferLeadership { monitor.recordTransfer(from: decision.subject) }
     guard running?.decision == decision, running?.isCommitted == false else { return }
     running?.isCommitted = true
     advanceRemediation(at: now)
@@ -103,7 +105,7 @@ package struct ClusterHealer: Sendable {
     isResponsible = false
     if afterTransfer {
       // The transfer has resolved the incidents that concerned this node as the leader.
-      for metric in [Metric.slowness, .isolation] { loop.forget(Series(metric, loop.id)) }
+      for metric in [Metric.slowness, .isolation, .regression] { loop.forget(Series(metric, loop.id)) }
       loop.cycle(at: now, context, &effects)
     }
     withdraw(at: now)
@@ -112,9 +114,9 @@ package struct ClusterHealer: Sendable {
   /// Passes the sensor values to the loop. To keep a healthy cycle cheap, a series starts at its first abnormal value.
   private mutating func sample(decides: Bool, at now: Instant) {
     loop.observe(
-      Sample(Series(.quorumLoss, loop.id), Metric.quorumLoss.sample(monitor.quorumLoss.seconds), at: now))
+      Sample(Series(.unserved, loop.id), Metric.unserved.sample(monitor.service.unserved.seconds), at: now))
     guard decides else { return }
-    var tracked = loop.monitor.readings.map(\.series).filter { $0.metric != .quorumLoss }
+    var tracked = loop.monitor.readings.map(\.series)
     for member in view.members where !member.symptoms.isEmpty {
       let abnormal = settings.value.loop.system.sensors.filter { $0.cause.map(member.symptoms.contains) == true }
       tracked += abnormal.map { Series($0.metric, member.node) }
@@ -123,7 +125,7 @@ package struct ClusterHealer: Sendable {
     if settings.value.removesFirst, running?.decision.remediation == .replace {
       tracked.removeAll { $0.metric == .missingVoters }
     }
-    for series in tracked {
+    for series in tracked where series.metric != .unserved {
       if let member = view[series.subject], member.role != .spare {
         loop.observe(Sample(series, series.metric.sample(member[series.metric]), at: now))
       } else {
@@ -172,6 +174,10 @@ package struct ClusterHealer: Sendable {
   }
 
   private mutating func ask(_ question: Question, at now: Instant) {
+    // No member can count on a leader to end an outage.
+    if question.cause == .serviceDown, let problem = monitor.service.problem {
+      loop.alert(question.incident, .blocked(problem), &effects)
+    }
     guard isActionable(question) else { return postpone(question, at: now) }
     let all = obstacles(question, at: now)
     let possible = all.filter { $0.obstacle?.isImpossible != true }

@@ -19,10 +19,10 @@ package struct ClusterHealingSettings: Hashable, Sendable {
 
   /// The configured number of voters. Set by `prepared`.
   package private(set) var size = 0
-  /// The zone of each node that has one. Set by `prepared`.
-  package private(set) var zones: [NodeID: String] = [:]
-  /// The nodes of each zone, followed by those without a zone. Set by `prepared`.
-  package private(set) var nodesByZone: [[NodeID]] = []
+  /// Set by `prepared`.
+  package private(set) var domains = FailureDomains()
+  /// See `FailureDomains.partition`. Set by `prepared`.
+  package private(set) var nodesByDomain: [HostGroup] = []
 
   package init() {
     loop.system = .cluster
@@ -60,15 +60,12 @@ package struct ClusterHealingSettings: Hashable, Sendable {
   /// Returns the settings for one run.
   ///
   /// - Parameter nodes: the node names, by node index.
-  package func prepared(size: Int, nodes: [String], zones: [(name: String, nodes: [NodeID])]) -> Self {
+  package func prepared(size: Int, nodes: [String], domains: FailureDomains) -> Self {
     var settings = self
     settings.size = size
     settings.loop.nodes = nodes.count
-    for zone in zones {
-      for node in zone.nodes { settings.zones[node] = zone.name }
-    }
-    let unassigned = nodes.indices.map { NodeID(UInt32($0)) }.filter { settings.zones[$0] == nil }
-    settings.nodesByZone = zones.map(\.nodes) + [unassigned]
+    settings.domains = domains
+    settings.nodesByDomain = domains.partition(nodes: nodes.count)
     if let command { settings.loop.policy = command.policy(nodes: nodes) }
     return settings
   }

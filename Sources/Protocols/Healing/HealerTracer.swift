@@ -61,7 +61,7 @@ package struct HealerTracer: Sendable {
 
   private mutating func startParents(of report: Report, _ telemetry: inout TelemetryEffects) {
     switch report {
-    case .diagnosed(let id, let cause, let subject) where subject == keptSubject && cause != .quorumLost:
+    case .diagnosed(let id, let cause, let subject) where subject == keptSubject && cause != .serviceDown:
       telemetry.append(.start(IncidentTracer.span(of: id, loop: loop), parent: .key(Self.keptDecision)))
       forgetDecision(&telemetry)
     case .began(let ticket, let remediation, let subject, let id):

@@ -30,6 +30,7 @@ extension Raft {
     observed += spares.filter { !members.contains($0) }.map { observe($0, .spare) }
     var view = ClusterView(members: observed, leader: leader)
     view.commit = commit
+    view.hasUncommittedEntries = log.lastIndex > commit
     // A change that waits for a learner can still be abandoned.
     view.isChanging = !isMembershipSettled && configuration.next.isEmpty
     return view

@@ -77,7 +77,7 @@ struct RemediationProcedure: Sendable {
     }
     guard let spare = safeguards.spare(replacing: leaving).flatMap({ view[$0] }) else { return .ended(.failed) }
     guard spare.role == .learner else { return .step(.addLearner(spare.node)) }
-    let isReady = spare.isCaughtUp && spare.canVote || !safeguards.settings.applies(.catchUp)
+    let isReady = spare.isReady || !safeguards.settings.applies(.catchUp)
     return isReady ? .step(.promote(spare.node, replacing: leaving)) : .waiting
   }
 }

@@ -3,11 +3,12 @@ import FaultlinePrimitives
 
 /// A check that keeps a remediation from harming a cluster. The checks apply to every policy.
 package enum Safeguard: String, Sendable, CaseIterable {
-  /// Nothing is changed without a quorum, and no voter is stopped or removed if the others would not be a quorum.
+  /// Nothing is changed without a quorum, and no voter is stopped or removed if the others would not be a quorum. A
+  /// working voter is not stopped before its replacement votes.
   case quorum
   /// The cluster never has fewer voters than configured.
   case minimumSize = "minimum_size"
-  /// Replacements spread the voters over the zones, and never give a majority to one zone.
+  /// Replacements spread the voters over the zones and racks, and never give a majority to one.
   case zones
   /// A silent voter gets more time if another voter has just restarted.
   case rollingRestart = "rolling_restart"
@@ -46,6 +47,8 @@ struct Safeguards {
   /// During a rolling restart, the `silence` threshold grows by this multiple of the previous voter's downtime, up to
   /// this multiple of itself.
   private static let rollingRestartFactor = 3.0
+  /// A difference between spares, in seconds, that may be jitter.
+  private static let negligibleDelay = 0.01
 
   let view: ClusterView
   let monitor: ClusterMonitor
@@ -68,7 +71,7 @@ struct Safeguards {
     {
       return .unsafe("the identity servers may be unavailable")
     }
-    return reasonToWait(with: remediation, on: subject).map(Obstacle.premature)
+    return reasonToWait(with: remediation, on: subject, against: cause).map(Obstacle.premature)
   }
 
   private func impossibility(of remediation: Remediation, on subject: Member) -> String? {
@@ -103,16 +106,25 @@ struct Safeguards {
     if remediation == .rebuild, view[node]?.symptoms.contains(.damagedDisk) == true { return nil }
     let remaining = voters.count { $0.node != node && $0.canVote }
     let total = remediation == .remove ? voters.count - 1 : voters.count
-    return remaining * 2 > total ? nil : "the other voters would not be a quorum"
+    guard remaining * 2 > total else { return "the other voters would not be a quorum" }
+    let stopsServer = [.restart, .rebuild].contains(remediation)
+    return stopsServer && voters.count <= view.size && view[node].map(works) == true ? "the voter still works" : nil
   }
 
-  private func reasonToWait(with remediation: Remediation, on subject: Member) -> String? {
+  /// A sensor that the scenario declares may show a defect that the loop knows nothing about.
+  private func works(_ voter: Member) -> Bool {
+    voter.isReady && !voter.symptoms.contains { ManagedSystem.scenarioIdentifiers.contains($0.rawValue) }
+  }
+
+  private func reasonToWait(with remediation: Remediation, on subject: Member, against cause: Cause) -> String? {
     if view.isChanging { return "a membership change is in progress" }
     if settings.applies(.rollingRestart), isInRollingRestart(subject) { return "a rolling restart is in progress" }
     if settings.applies(.catchUp), remediation == .restart, subject.isCatchingUp {
       return "the node is catching up"
     }
-    guard settings.applies(.cooldown), ![.replace, .remove, .addVoter].contains(remediation) else { return nil }
+    guard settings.applies(.cooldown), ![.replace, .remove, .addVoter].contains(remediation),
+      cause != .harmfulTransfer
+    else { return nil }
     let isCoolingDown = history.isCoolingDown(remediation, on: subject.node, cooldown: settings.cooldown, at: now)
     return isCoolingDown ? "it was tried recently" : nil
   }
@@ -130,39 +142,38 @@ struct Safeguards {
 
   // MARK: Targets
 
-  /// The voter that should take over as the leader.
+  /// The voter that should take over as the leader. A harmful transfer is undone, whatever had caused it.
   var successor: NodeID? {
-    let others = view.voters.filter { $0.node != view.leader }
-    guard settings.applies(.healthyTarget) else { return others.first?.node }
-    func rank(_ member: Member) -> (Double, Double) { (member[.unreachablePeers], member[.roundTrip]) }
-    return others.filter { $0.isHealthy && $0.canVote && $0.isCaughtUp }.min { rank($0) < rank($1) }?.node
+    if view.leader.flatMap({ view[$0] })?.symptoms.contains(.harmfulTransfer) == true {
+      return view.voters.first { $0.node == monitor.service.previousLeader && $0.isReady }?.node
+    }
+    return settings.applies(.healthyTarget)
+      ? view.successor?.node : view.voters.first { $0.node != view.leader }?.node
   }
 
   /// Returns the node that should become a voter. Prefers a learner, which may be left over from the plan of a
-  /// failed leader, then the emptiest zone, then a node that has not recently failed or been removed by an operator.
+  /// failed leader, then the emptiest failure domain, then a node that would not slow commits, then one that has not
+  /// recently failed or been removed.
   func spare(replacing leaving: NodeID?) -> NodeID? {
-    let staying = view.voters.filter { $0.node != leaving }
-    func neighbors(_ member: Member) -> Int {
-      settings.applies(.zones) && member.zone != nil ? staying.count { $0.zone == member.zone } : 0
-    }
-    func rank(_ member: Member) -> (Int, Int, Instant) {
-      let leftAt = max(history.lastFailure(of: member.node), monitor.lastTimeAsVoter(of: member.node))
-      return (member.role == .learner ? 0 : 1, neighbors(member), leftAt)
-    }
+    let staying = view.voters.map(\.node).filter { $0 != leaving }
+    let domains = settings.applies(.zones) ? settings.domains : FailureDomains()
     let candidates = view.members.filter { member in
       guard member.role != .voter, isEligible(member) else { return false }
-      guard let leaving, view[leaving]?.zone != member.zone, neighbors(member) > 0 else { return true }
-      return (neighbors(member) + 1) * 2 <= view.size
+      return leaving.map {
+        !domains.wouldConcentrate(staying, adding: member.node, replacing: [$0], size: view.size)
+      } ?? true
+    }
+    let delays = candidates.map { $0[.roundTrip] + $0[.syncTime] }
+    let slowDelay = (delays.min() ?? 0) * 2 + Self.negligibleDelay
+    func rank(_ member: Member) -> (Int, Int, Int, Instant) {
+      let leftAt = max(history.lastFailure(of: member.node), monitor.lastTimeAsVoter(of: member.node))
+      let isSlow = member[.roundTrip] + member[.syncTime] > slowDelay
+      return (
+        member.role == .learner ? 0 : 1, domains.neighbors(of: member.node, among: staying), isSlow ? 1 : 0, leftAt
+      )
     }
     return candidates.min { rank($0) < rank($1) }?.node
   }
 
-  /// Returns whether a spare or learner may become a voter. A new learner has time to start and to catch up.
-  func isEligible(_ member: Member) -> Bool {
-    guard settings.applies(.healthyTarget) else { return true }
-    // The loop renews a certificate only once the node is a member.
-    let symptoms = member.symptoms.filter { $0 != .identityExpiring || member[.identityAge] >= 1 }
-    guard member.role == .learner else { return member.isReachable && symptoms.isEmpty }
-    return symptoms.allSatisfy { $0 == .memberLagging && member.isCatchingUp }
-  }
+  func isEligible(_ member: Member) -> Bool { member.isFit || !settings.applies(.healthyTarget) }
 }

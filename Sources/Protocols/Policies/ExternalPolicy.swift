@@ -102,7 +102,8 @@ package struct ExternalPolicy: RemediationPlanner, FaultAnalyzer, LoopController
     func text(_ name: String?) -> String { name.map { "\"\($0)\"" } ?? "null" }
     let members = cluster.members.map { member in
       let sensors = system.sensors.map { #""\#($0.name)":\#(member[$0.metric])"# }.joined(separator: ",")
-      var json = #""\#(nodes[member.node.index])":{"role":"\#(member.role.rawValue)","zone":\#(text(member.zone))"#
+      var json =
+        #""\#(nodes[member.node.index])":{"role":"\#(member.role.rawValue)","domains":\#(list(member.domains))"#
       json += #","reachable":\#(member.isReachable),"caught_up":\#(member.isCaughtUp)"#
       return json + #","symptoms":\#(list(member.symptoms.map(\.word))),"sensors":{\#(sensors)}}"#
     }

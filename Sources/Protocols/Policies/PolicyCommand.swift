@@ -67,15 +67,15 @@ extension PolicySettings {
   package var scoreReferences: ScoreReferences? { nil }
 }
 
-/// The reference policies that define the scores 0 and 100 in one scenario.
+/// The policies with which a score compares the others in one scenario.
 package struct ScoreReferences: Sendable {
   /// The scenario key that selects the policy.
   package let policyKey: String
   /// The included policies that work in this scenario.
   package let included: [Policy]
-  /// The fixed configurations other than `none`. The best of all scores 0.
+  /// The fixed configurations other than `none`. The best of all scores 0. Without an oracle, the one reference.
   package var fixed: [Policy] = []
-  /// The policy that scores 100; nil if perfect service does.
+  /// The policy that scores 100; nil if there is no scale.
   package var oracle: Policy?
   /// The `--set` arguments that add the costs that the scenario has left out.
   package var costs: [String] = []

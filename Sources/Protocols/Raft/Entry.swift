@@ -55,9 +55,6 @@ public struct Entry: Hashable, @unchecked Sendable {
   public var count: Int { storage.head.pointee.count }
 
   @inlinable
-  public var isNoop: Bool { count == 0 }
-
-  @inlinable
   public var isConfiguration: Bool { storage.head.pointee.isConfiguration }
 
   /// The decoded configuration, or nil if this is not a configuration entry.

@@ -13,9 +13,10 @@ public struct Quorum: Hashable, Sendable {
 
     func memberIndex(_ number: Int) -> Int { memberIndices.map { $0[number] } ?? number }
 
-    func reached(_ reached: (Int) -> UInt64) -> UInt64 {
-      // Avoid allocating for small groups, because this runs for every acknowledgment.
+    func reached(atLeast minimum: UInt64, _ reached: (Int) -> UInt64) -> UInt64 {
+      // This runs for every acknowledgment. Small groups avoid allocating, and large ones sort only after progress.
       guard count <= 16 else {
+        guard isMet({ reached($0) >= minimum }) else { return 0 }
         return (0..<count).map { reached(memberIndex($0)) }.sorted(by: >)[majority - 1]
       }
       var best: UInt64 = 0
@@ -67,13 +68,15 @@ public struct Quorum: Hashable, Sendable {
   /// Returns the highest value, such as a match index, that a replication quorum has reached. A joint configuration
   /// requires a quorum of both the old and the new voters.
   ///
-  /// - Parameter reached: the value of the member at an index.
-  public func reached(_ reached: (Int) -> UInt64) -> UInt64 {
+  /// - Parameters:
+  ///   - minimum: the lowest value of interest. A lower result may be reported as 0.
+  ///   - reached: the value of the member at an index.
+  public func reached(atLeast minimum: UInt64 = 0, _ reached: (Int) -> UInt64) -> UInt64 {
     if let custom { return custom.value.reached(reached) }
     // Without voters there is no majority.
     guard incoming.count > 0 else { return 0 }
-    guard let outgoing else { return incoming.reached(reached) }
-    return min(incoming.reached(reached), outgoing.reached(reached))
+    guard let outgoing else { return incoming.reached(atLeast: minimum, reached) }
+    return min(incoming.reached(atLeast: minimum, reached), outgoing.reached(atLeast: minimum, reached))
   }
 
   /// Returns whether `agrees` is true for a quorum. A joint configuration requires a quorum of both the old and the

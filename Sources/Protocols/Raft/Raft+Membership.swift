@@ -20,13 +20,6 @@ extension Raft {
   /// Whether the active configuration is committed and no change is in progress.
   public var isMembershipSettled: Bool { configuration.isSettled && configurations.latestIndex <= commit }
 
-  /// The match index of `member`: the last index at which its log is known to equal the leader's. Returns nil if it
-  /// is not a member or this server is not the leader.
-  public func match(of member: NodeID) -> LogIndex? {
-    guard role == .leader else { return nil }
-    return position(of: member).map { progress[$0].match }
-  }
-
   /// Starts a membership change, which this leader or a later one completes automatically. The caller must then
   /// call `replicate`.
   ///

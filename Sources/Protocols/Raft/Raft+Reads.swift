@@ -23,7 +23,7 @@ extension Raft {
   /// When the lease expires, on the server's monotonic clock; nil if there is none.
   public var leaseEnd: Instant? {
     guard role == .leader, rules.grantsLeases, hasCommittedInTerm, !hasGivenUpLease else { return nil }
-    return reads.beginning(of: confirmedRound).map { $0 + rules.lease }
+    return reads.beginning(of: confirmedRound()).map { $0 + rules.lease }
   }
 
   /// Whether an entry of the current term is committed. Until then, a leader does not know which entries earlier
@@ -31,11 +31,13 @@ extension Raft {
   var hasCommittedInTerm: Bool { log.contains(index: commit, term: term) }
 
   /// The latest heartbeat round acknowledged by a majority of the voters, including the leader itself.
-  private var confirmedRound: UInt64 { quorum.reached { $0 == position ? reads.round : progress[$0].round } }
+  private func confirmedRound(atLeast minimum: UInt64 = 0) -> UInt64 {
+    quorum.reached(atLeast: minimum) { $0 == position ? reads.round : progress[$0].round }
+  }
 
   mutating func confirmReads(_ actions: inout Outbox<Action>) {
     guard !reads.waiting.isEmpty, hasCommittedInTerm else { return }
-    let confirmed = confirmedRound
+    let confirmed = confirmedRound(atLeast: reads.waiting[0].round)
     var done = 0
     while done < reads.waiting.count, reads.waiting[done].round <= confirmed {
       let read = reads.waiting[done]

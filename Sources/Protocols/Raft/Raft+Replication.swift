@@ -134,7 +134,7 @@ extension Raft {
   /// - Parameter index: the index that a member just stored. The call does nothing if it is already committed.
   mutating func advanceCommit(to index: LogIndex, _ actions: inout Outbox<Action>) {
     guard index > commit else { return }
-    let agreed = quorum.reached { progress[$0].quorumMatch }
+    let agreed = quorum.reached(atLeast: commit + 1) { progress[$0].quorumMatch }
     guard agreed > commit, log.term(at: agreed) == term else { return }
     bytesUncommitted = max(0, bytesUncommitted - log.bytes(after: commit, through: agreed))
     commit = agreed

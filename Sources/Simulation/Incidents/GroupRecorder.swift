@@ -131,8 +131,7 @@ package struct GroupRecorder: Sendable {
         GroupRecord.Notice(
           atNS: now.nanoseconds, node: names[node.index], name: decision.remediation.word,
           subject: names(of: [decision.subject]).listed, reason: reason))
-    case .step(.run(let remediation, _)):
-      if remediation.isDisruptive { group.disruptions += 1 }
+    case .step(.run):
       // The command that rebuilds a real server may have to remove it and add it again.
       lastRequester = nil
     case .step: lastRequester = node

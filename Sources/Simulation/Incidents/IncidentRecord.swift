@@ -47,7 +47,8 @@ package struct IncidentRecord {
     case .alerted(let reason):
       let why =
         switch reason {
-        case .exhausted where cause == .quorumLost: "no remediation is safe without a quorum"
+        case .exhausted where cause == .serviceDown: "the service is down"
+        case .blocked(let problem) where cause == .serviceDown: problem
         case .exhausted: "all remediations are exhausted"
         case .harmful: "every remediation would be harmful"
         case .limit: "\(names[subject.index]) reached its remediation limit"

@@ -110,8 +110,6 @@ package struct GroupRecord: Hashable, Sendable, Codable {
   package var proposals: [Membership] = []
   package var conditions: [ConditionChange] = []
   package var lags: [Lag] = []
-  /// The number of remediations that stopped a server.
-  package var disruptions = 0
 
   private enum CodingKeys: String, CodingKey { case size, memberships, leaders, refusals, alerts }
 

@@ -96,6 +96,7 @@ package struct ExpectationParameters {
       ("committed_reads", "Checks that every read, even a stale one, returns a committed state.", .committedReads),
       ("equal_replicas", "Checks that all servers return the same responses to the final reads.", .equalReplicas),
       ("no_leaks", "Checks that no server's connections, descriptors or threads grow with each fault.", .noLeaks),
+      ("no_harm", "Checks that the control loop does not make the service clearly worse.", .noHarm),
       (
         "available", "Checks that clients are served whenever a majority of the members is up and connected.",
         .available(grace: Scenario.defaultGrace)

@@ -42,8 +42,6 @@ extension HuntPlan {
       "ignore_signals", \.ignoredSignals, .words("signals"), "The kinds of feedback to switch off, for experiments."
     )
     .written { !$0.ignoredSignals.isEmpty }.otherwise("none").page("reference/hunt-strategy.md#feedback")
-    Key("odds", \.odds, Odds.keys.format, Odds.keys.explanation)
-      .written { $0.odds != Odds() }.page("reference/hunt-strategy.md#probabilities")
   }
 
   init(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
@@ -76,17 +74,6 @@ extension Tree {
   static func branch(_ branch: PlannedFault.Branch, _ context: FaultContext) -> Tree {
     let terms = FaultParameters(length: branch.duration > .zero ? branch.length : nil, weight: branch.weight)
     return map(branch.action.fault.written(context) + FaultParameters.branch.write(terms))
-  }
-}
-
-extension Odds {
-  static let keys = Section("The probabilities of the hunt's random decisions, for experiments.", Odds()) {
-    Chance.allCases.map { chance in
-      let (times, total, meaning) = chance.definition
-      return Key<Odds>(
-        chance.name, .percentage, meaning, get: { $0.overrides[chance] }, set: { $0.overrides[chance] = $1 }
-      ).otherwise("\(times) in \(total)")
-    }
   }
 }
 

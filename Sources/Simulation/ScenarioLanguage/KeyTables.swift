@@ -15,7 +15,7 @@ package enum KeyTables {
       ("identity", Scenario.identityKeys.flatMap(\.rows)),
       ("faults", FaultContext.allKinds.flatMap { rows(of: $0) }),
       ("when", FaultTrigger.keys(Hosts(nodes: [])).rows),
-      ("hunt", HuntPlan.keys.rows), ("odds", Odds.keys.rows), ("settle", SettlePlan.keys.rows),
+      ("hunt", HuntPlan.keys.rows), ("settle", SettlePlan.keys.rows),
       ("workload", Scenario.WorkloadPlan.allKeys.rows),
     ] + NodeInvariant.sections.map { ($0, $1.rows) }
   }

@@ -101,6 +101,10 @@ extension ScenarioReader {
         throw element.mismatch(expected: "a map such as \(sample)")
       }
       if plain == .safety || word == "available" { return plain }
+      if plain == .noHarm {
+        guard program.settings.withoutRemediations == nil else { return plain }
+        throw element.error("'no_harm' judges a control loop, but there is none; expected 'healing' to be on")
+      }
       if plain == .noLeaks {
         guard program.processes?.runsCommands != true else { return plain }
         throw element.error("'no_leaks' applies to servers; expected the program 'server', found '\(program.name)'")
@@ -307,6 +311,7 @@ extension Scenario.Expectation {
       workload.name == Register.reported.name || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
     case .safety, .recovers, .converges, .recoversDuring, .available, .redundancy, .measure, .eventually, .noLeaks,
+      .noHarm,
       .invariant, .sometimes:
       true
     }

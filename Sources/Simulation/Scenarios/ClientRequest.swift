@@ -37,6 +37,93 @@ extension [ClientRequest] {
   }
 }
 
+/// How much worse the clients of one run were served than those of another.
+///
+/// Each client's service is compared second by second, because one outage fails many requests together, and because
+/// clients that wait for responses send different requests in the two runs.
+package struct ServiceLoss {
+  /// A smaller loss may be the luck of an election.
+  private static let toleratedSeconds = 3.0
+  /// A second is slow if its median latency exceeds the other run's by this factor and margin. It counts half.
+  private static let slowFactor: Int64 = 2
+  private static let slowMargin = Nanoseconds.milliseconds(10)
+  private static let slowWeight = 0.5
+
+  /// The requests that one client had in flight during one second.
+  private struct Second {
+    var failures = 0.0
+    var latencies: [Nanoseconds] = []
+
+    var failedShare: Double { failures / Double(latencies.count) }
+    var latency: Nanoseconds { latencies.sorted()[latencies.count / 2] }
+  }
+
+  /// For each second, the share of the clients' time that failed or was slow, minus that share in the other run.
+  private var failed: [Double]
+  private var slow: [Double]
+
+  package init(_ requests: [ClientRequest], against others: [ClientRequest]) {
+    let count = (requests + others).reduce(0) { max($0, Self.second(of: $1.at + $1.time) + 1) }
+    failed = Array(repeating: 0, count: count)
+    slow = failed
+    let (own, other) = (Self.seconds(of: requests, count: count), Self.seconds(of: others, count: count))
+    let clients = Set(own.keys).intersection(other.keys).sorted()
+    for client in clients {
+      for (index, (one, other)) in zip(own[client] ?? [], other[client] ?? []).enumerated() {
+        guard !one.latencies.isEmpty, !other.latencies.isEmpty else { continue }
+        failed[index] += (one.failedShare - other.failedShare) / Double(clients.count)
+        let served = (1 - max(one.failedShare, other.failedShare)) / Double(clients.count)
+        if one.latency > other.latency * Self.slowFactor + Self.slowMargin { slow[index] += served }
+        if other.latency > one.latency * Self.slowFactor + Self.slowMargin { slow[index] -= served }
+      }
+    }
+  }
+
+  private static func second(of time: Instant) -> Int { Int(time.nanoseconds / Nanoseconds.seconds(1).count) }
+
+  /// A second without a request is like the one before it.
+  private static func seconds(of requests: [ClientRequest], count: Int) -> [NodeID: [Second]] {
+    var all: [NodeID: [Second]] = [:]
+    for request in requests {
+      if all[request.node] == nil { all[request.node] = Array(repeating: Second(), count: count) }
+      for index in second(of: request.at)...second(of: request.at + request.time) {
+        all[request.node]?[index].failures +=
+          request.outcome == .failed ? 1 : request.outcome == .degraded ? 0.5 : 0
+        all[request.node]?[index].latencies.append(request.time)
+      }
+    }
+    return all.mapValues { seconds in
+      seconds.reduce(into: []) { $0.append($1.latencies.isEmpty ? $0.last ?? $1 : $1) }
+    }
+  }
+
+  /// The start of the worst period, and a description of the loss; nil unless the service was clearly worse.
+  package var harm: (start: Instant, sentence: String)? {
+    func isClear(_ losses: [Double]) -> Bool {
+      let gain = -losses.filter { $0 < 0 }.reduce(0, +)
+      return losses.reduce(0, +) > max(Self.toleratedSeconds, gain)
+    }
+    // Faster responses do not make up for an outage.
+    guard let losses = [zip(failed, slow).map { $0 + $1 * Self.slowWeight }, failed].first(where: isClear) else {
+      return nil
+    }
+    // The period with the highest sum (Kadane's algorithm).
+    var current = (start: 0, sum: 0.0)
+    var worst = (start: 0, end: 0, sum: 0.0)
+    for (index, loss) in losses.enumerated() {
+      current = current.sum > 0 ? (current.start, current.sum + loss) : (index, loss)
+      if current.sum > worst.sum { worst = (current.start, index + 1, current.sum) }
+    }
+    let effects = [("failed", failed), ("were at least twice as slow", slow)].compactMap { verb, shares in
+      let time = Nanoseconds(Int64(shares.reduce(0, +) * 1e9))
+      return time < .seconds(1) ? nil : "\(verb) for \(HumanFormat.duration(time.count)) longer"
+    }
+    let sentence =
+      "requests \(effects.listed) than without the loop, mostly from \(worst.start) s to \(worst.end) s"
+    return (.zero + .seconds(Int64(worst.start)), sentence)
+  }
+}
+
 /// The weights of the `utility` measure. A request served in time scores 1, and a failed request scores 0.
 package struct Utility: Hashable, Sendable {
   /// The score multipliers for a degraded response and for a slow response.
@@ -111,7 +198,11 @@ package struct ServiceScoring: Hashable, Sendable {
   package func needsBaseline(in scenario: Scenario) -> Bool {
     measuresHarm
       || scenario.expectations.contains {
-        if case .measure(let bound) = $0 { [.harm, .benefit, .utilityLost].contains(bound.measure) } else { false }
+        if case .measure(let bound) = $0 {
+          [.harm, .benefit, .utilityLost].contains(bound.measure)
+        } else {
+          $0 == .noHarm
+        }
       }
   }
 }

@@ -39,15 +39,17 @@ extension Scenario {
       action.fault.written(FaultContext(hosts: hosts)).map { "\($0.key) \($0.value)" }.joined(separator: ", "))
   }
 
-  /// Returns the name of a one-time fault. For a repeating fault, returns the name of the action at index `branch`.
-  package func faultDescription(ofFault fault: Int, branch: Int) -> String {
-    guard case .repeating(let nemesis) = faults[fault].schedule else { return faults[fault].name }
-    return nemesis.branches[branch].action.fault.name(hosts)
-  }
-
   /// Resets every fault to its default name.
   package mutating func nameFaults() {
     let hosts = hosts
     for (index, fault) in faults.enumerated() { faults[index].name = hosts.defaultName(of: fault) }
+  }
+}
+
+extension [String] {
+  /// The node names as an English list, such as `n1, n2 and n3`.
+  package var listed: String {
+    guard count > 1, let last else { return first ?? "no node" }
+    return dropLast().joined(separator: ", ") + " and " + last
   }
 }

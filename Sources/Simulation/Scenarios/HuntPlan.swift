@@ -19,7 +19,6 @@ package struct HuntPlan: Hashable, Sendable {
   package var variedSettings: [VariedSetting] = []
   /// The kinds of feedback that the hunt does not use, for experiments.
   package var ignoredSignals: [HuntSignal] = []
-  package var odds = Odds()
   /// The weights that replace `HuntTraits.weight`.
   package var weights: [HuntKind: Int] = [:]
 

@@ -42,8 +42,6 @@ package protocol ProgramChecker: Checker {
   static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool
   /// The wording that verdict messages use for the items in `spreads`.
   static var spreadTerms: SpreadTerms { get }
-  /// Explains why a simulation is not making progress; nil if the program provides no explanation.
-  static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall?
   /// Returns the counts of program-specific rare events.
   ///
   /// - Parameter programs: the nodes at the end of the run.
@@ -64,7 +62,6 @@ extension ProgramChecker {
     throws(Interrupted) -> HealingReport?
   { nil }
   package static var spreadTerms: SpreadTerms { SpreadTerms(item: "change") }
-  package static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall? { nil }
   package func marks(_ programs: [Watched], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64] { [:] }
 
   /// Returns whether an item, such as a rumor, is required to reach the other nodes, which is true if at least one

@@ -105,6 +105,7 @@ package struct Scenario: Hashable, Sendable {
     package var restartAfter: Nanoseconds
     package var zones: [HostGroup] = []
     package var racks: [HostGroup] = []
+    package var failureDomains: FailureDomains { FailureDomains(zones: zones, racks: racks) }
 
     package init(program: ProgramChoice) {
       nodes = []
@@ -259,6 +260,8 @@ package struct Scenario: Hashable, Sendable {
     case eventually(EventualCheck)
     /// The connections, descriptors and threads of a real program must not grow with each fault.
     case noLeaks
+    /// The control loop makes neither the failures nor the latency clearly worse than in a run without it.
+    case noHarm
     case invariant(NodeInvariant)
     /// Each listed rare event occurs in at least one run of a sweep. Not checked for single runs.
     case sometimes([Mark])
@@ -556,8 +559,7 @@ extension Scenario {
     plan.stopsAtViolation = onViolation == .stop
     plan.healing = heals == .core ? .core(at: healAt) : .all
     plan.healAt = healAt
-    plan.domains = FailureDomains(
-      zones: cluster.zones.map(\.hosts), racks: cluster.racks.map(\.hosts))
+    plan.domains = cluster.failureDomains
     plan.schedule = self.schedule
     return plan
   }

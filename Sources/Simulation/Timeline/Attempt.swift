@@ -65,6 +65,9 @@ package struct Attempt: Hashable, Sendable {
   package var name: StaticText { kind.name }
   package var isServed: Bool { outcome == .ok || isRefused }
   package var hasFailed: Bool { outcome != nil && !isServed }
+  /// Whether the system refused for a reason of its own, and not because a comparison failed.
+  package var isConflict: Bool { isRefused && error != nil }
+  package var hasSucceeded: Bool { isServed && !isConflict }
   package var isRead: Bool { name == "get" || name == "read" }
 
   /// The class under which outages are measured: `read` or `write` for key-value operations, and otherwise the name.
@@ -85,7 +88,7 @@ package enum Subject: Hashable, Sendable {
   package enum Dimension: CaseIterable, Sendable { case server, kind, client, kindOnServer, thread, key }
 
   /// What stays the same when a bug strikes another server, client or key.
-  var category: String {
+  package var category: String {
     switch self {
     case .server: "server"
     case .client, .thread: "client"
@@ -142,11 +145,16 @@ extension Sequence<Attempt> {
 
 /// Pairs the invocations and outcomes of a history.
 package struct AttemptLog: Sendable {
+  /// Conflicts are errors once they outnumber the successes by more than this. The baseline may still tolerate them.
+  private static let maxConflictLead = 8
+
   /// The attempts that have ended, in that order.
   package private(set) var completed: [Attempt] = []
   /// Keyed by the number of the operation.
   private var open: [UInt64: Attempt] = [:]
   private var invocations = 0
+  /// Never iterated.
+  private var conflictLeads: [Subject: Int] = [:]
   private let auxiliaryNames: [StaticText]
   private let localReadModes: [Value]
 
@@ -180,7 +188,18 @@ package struct AttemptLog: Sendable {
       let isExpected = attempt.error?.description.hasPrefix("conflict") ?? (attempt.name == "cas")
       attempt.isRefused = outcome == .fail && isExpected
     }
+    // A lock can be taken for any time.
+    if attempt.isConflict || !conflictLeads.isEmpty, attempt.name != "acquire" { countConflict(&attempt) }
     completed.append(attempt)
+  }
+
+  private mutating func countConflict(_ attempt: inout Attempt) {
+    let change = attempt.isConflict ? 1 : attempt.isServed ? -1 : 0
+    for subject in [Subject.Dimension.kind, .kindOnServer, .key].compactMap(attempt.subject) {
+      let lead = conflictLeads[subject, default: 0] + change
+      conflictLeads[subject] = lead > 0 ? min(lead, Self.maxConflictLead) : nil
+      if lead > Self.maxConflictLead { attempt.isRefused = false }
+    }
   }
 
   private mutating func begin(_ event: HistoryEvent) -> Attempt {

@@ -77,9 +77,8 @@ package struct Recovery: Sendable {
   /// A client's way to one server, which usually is one connection.
   private struct Route: Hashable {
     let client: Int
+    let thread: Subject?
     let server: String?
-
-    init(_ attempt: Attempt) { (client, server) = (attempt.client, attempt.server) }
   }
 
   package let heal: Instant
@@ -106,8 +105,12 @@ package struct Recovery: Sendable {
     if isError.contains(true) {
       isError = tolerance.unexpectedErrors(among: attempts)
       var hasServed: [Route: Bool] = [:]
+      // Some clients start a new thread after each error, which has no old connection.
+      let oldThreads = Set(timeline.attempts.filter { $0.invoked < heal }.map { $0.subject(.thread) })
       for (index, attempt) in attempts.enumerated() {
-        let route = Route(attempt)
+        let thread = attempt.subject(.thread)
+        let route = Route(
+          client: attempt.client, thread: oldThreads.contains(thread) ? thread : nil, server: attempt.server)
         // A client notices a connection that a fault has broken only when it next uses it, which may be much later.
         if hasServed[route] == nil, exchange(&isError[index], with: false) { firstErrors.append(attempt) }
         if isError[index], hasServed[route] == true { partialErrors.append(attempt) }
@@ -229,10 +232,10 @@ package struct Recovery: Sendable {
     let unproven = Subject.Dimension.allCases.flatMap { dimension in
       regular.grouped(by: dimension).compactMap { subject, served -> Gap? in
         let first = max(start(served[0].origin), windowStart)
-        // A refusal shows that a server or a client works, but not that an operation can succeed.
-        let successes = [.server, .client, .thread].contains(dimension) ? served : served.filter { !$0.isRefused }
+        // A conflict shows that a server or a client works, but not that an operation can succeed.
+        let successes = [.server, .client, .thread].contains(dimension) ? served : served.filter(\.hasSucceeded)
         guard let last = successes.map(\.invoked).max(), last < first else { return nil }
-        let refusals = served.filter { $0.isRefused && $0.invoked >= windowStart }
+        let refusals = served.filter { $0.isConflict && $0.invoked >= windowStart }
         // There are too many of the smaller subjects to wait for each.
         let isStuck = last < windowStart && refusals.count >= Timeline.minSignificantErrors
         guard Self.coveredDimensions.contains(dimension) || isStuck,

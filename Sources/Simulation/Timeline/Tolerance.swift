@@ -79,7 +79,7 @@ package struct Tolerance: Hashable, Sendable {
       let kind = all[0].kind
       let attempts = all.filter(periods.contains)
       if !attempts.isEmpty, !all.allSatisfy(periods.isEverServed) {
-        serversInRole[kind] = max(1, all.grouped(by: .server).count { $0.attempts.last?.isServed == true })
+        serversInRole[kind] = max(1, all.grouped(by: .server).count { $0.attempts.last?.hasSucceeded == true })
       }
       let isRare = kind.node == nil && Double(attempts.count) * pooledRate < Self.minExpectedErrors
       let least = Bucket(fitting: attempts).widened(to: isRare ? otherBucket : Bucket())
@@ -104,7 +104,7 @@ package struct Tolerance: Hashable, Sendable {
     guard self != Tolerance() else { return attempts.map(\.hasFailed) }
     var levels: [Subject: Bucket] = [:]
     var accepting: [Attempt.Kind: Set<String>] = [:]
-    for attempt in attempts where attempt.isServed {
+    for attempt in attempts where attempt.hasSucceeded {
       if let server = attempt.server { accepting[attempt.kind, default: []].insert(server) }
     }
     // The few errors of a rarely used key would fit into its bucket.
@@ -113,7 +113,7 @@ package struct Tolerance: Hashable, Sendable {
       // A failover moves the role to another server, but must leave as many in it.
       if let needed = serversInRole[attempt.kind], let server = attempt.server {
         accepting[attempt.kind]?.remove(server)
-        if attempt.isServed {
+        if attempt.hasSucceeded {
           accepting[attempt.kind]?.insert(server)
         } else if accepting[attempt.kind, default: []].count >= needed {
           return false
@@ -133,7 +133,7 @@ private struct ServicePeriods {
   private var periods: [Subject: ClosedRange<Instant>] = [:]
 
   init(_ attempts: [Attempt]) {
-    for attempt in attempts where attempt.isServed {
+    for attempt in attempts where attempt.hasSucceeded {
       let time = attempt.invoked
       let known = periods[Self.subject(of: attempt)] ?? time...time
       periods[Self.subject(of: attempt)] = min(known.lowerBound, time)...max(known.upperBound, time)

@@ -48,7 +48,7 @@ struct CoordinatorRepairTests {
     arguments: ["crash: [n1, n2]", "for: 1s, wipe: [n1, n2]"])
   func quorum(fault: String) throws {
     let result = try Run(mesh("{at: 5s, \(fault)}"), telemetry: .off).perform()
-    #expect(result.group?.alerts.contains { $0.name == "quorum_lost" && $0.node == "n3" } == true)
+    #expect(result.group?.alerts.contains { $0.name == "service_down" && $0.node == "n3" } == true)
     #expect(result.group?.memberships.count == 1 && result.violations.isEmpty)
   }
 

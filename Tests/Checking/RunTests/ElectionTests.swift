@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRaftChecking
 import FaultlineRaftKVProgram
@@ -13,8 +14,15 @@ struct ElectionTests {
   ) throws -> [ElectionMeter.Election?] {
     let scenario = try ScenarioReader.read(
       path: "\(Repository.root)/scenarios/papers/\(name).yaml", settings: settings.map { (key: $0.0, value: $0.1) })
-    let trial = try #require(ElectionTrial(scenario))
-    return seeds.map { trial.run(seed: $0).election }
+    let raft = try #require(scenario.cluster.raft)
+    let earlier = raft.begin.leader == nil ? 0 : 1
+    return seeds.map { seed in
+      var simulation = raft.simulation(of: scenario, seed: seed, digests: false)
+      while simulation.checker.electionsMeasured.count <= earlier,
+        simulation.run(until: .zero + scenario.duration, budget: 16) == .budget
+      {}
+      return simulation.checker.electionsMeasured.dropFirst(earlier).first
+    }
   }
 
   @Test("All servers have heard from a new leader 1 to 8 ms after its election")

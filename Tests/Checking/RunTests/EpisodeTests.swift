@@ -20,16 +20,16 @@ struct EpisodeTests {
       duration: 20s
       cluster: {nodes: 3, program: server, server: {command: redis-server, client: {builtin: redis}}}
       workload: {type: lock, clients: 3, think: 100ms}
-      hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}],
-        odds: {other_crash_kind: 0%}}
+      hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}]}
       expect: [safety]
       """
     let hunt = PlannedHunt(try ScenarioReader.read(text: text, file: "a.yaml"), seed: seed)
     let kinds = try stride(from: 1, to: 16, by: 2).map { number in
-      Set(try hunt.scenario(number).faults.flatMap(\.actions).map(\.kind))
+      // A crash can be replaced by a power loss, and vice versa.
+      Set(try hunt.scenario(number).faults.flatMap(\.actions).map { $0.kind == "crash" ? "power" : $0.kind })
     }
     let expected: [Set<String>] = [
-      ["pause"], ["damage", "crash"], ["power"], ["partition"], ["partition", "power"], ["latency"], ["pause"],
+      ["pause"], ["damage", "power"], ["power"], ["partition"], ["partition", "power"], ["latency"], ["pause"],
       ["run", "power"],
     ]
     #expect(kinds == expected)
@@ -86,7 +86,6 @@ struct EpisodeTests {
     duration: 10s
     cluster: {nodes: 3, program: raft-kv}
     workload: {clients: 2, rate: 20/s}
-    hunt: {odds: {episodes_in_dense_hunt: 100%, opening: 0%}}
     expect: [safety, linearizable, {recovers: {within: 2s}}]
     """
 
@@ -94,7 +93,7 @@ struct EpisodeTests {
   func composed() throws {
     var hunt = PlannedHunt(try ScenarioReader.read(text: Self.raft, file: "a.yaml"))
     var reached: Set<FaultTrigger.Event> = []
-    for number in 1...60 {
+    for number in 1...120 {
       let (result, record) = try hunt.job(number).perform(at: hunt.points[0])
       #expect(
         result.verdict != .violation && result.scenario.validated != nil, "\(ScenarioWriter.yaml(result.scenario))")
@@ -110,8 +109,7 @@ struct EpisodeTests {
   @Test("Every composed step for real servers with a leader and actions is valid", .slow)
   func validSteps() throws {
     let runs = try runs(
-      expecting: "[linearizable, consensus]", ("hunt.actions", "[{run: {nodes: leader, command: sync}}]"),
-      ("hunt.odds", "{episodes: 100%, opening: 0%}"))
+      expecting: "[linearizable, consensus]", ("hunt.actions", "[{run: {nodes: leader, command: sync}}]"))
     #expect(runs.filter { $0.validated == nil }.map(ScenarioWriter.yaml).prefix(1) == [])
     #expect(runs.contains { $0.duration > .seconds(40) } && runs.contains { $0.workload?.clients == 9 })
   }
@@ -143,14 +141,10 @@ struct EpisodeTests {
     #expect(try ScenarioWriter.yaml(varied) == ScenarioWriter.yaml(scenario(mode: "fast")))
   }
 
-  @Test("Most runs begin with a durable first start, unless an experiment changes the odds")
+  @Test("Most runs begin with a durable first start")
   func durableStart() throws {
     let runs = try runs(expecting: "[linearizable]")
     #expect(runs[0].syncAt == nil && (65...90).contains(runs.count { $0.syncAt != nil }))
-    #expect(
-      try self.runs(expecting: "[linearizable]", ("hunt.odds", "{fresh_start: 100%}")).allSatisfy {
-        $0.syncAt == nil
-      })
   }
 
   @Test("Some runs shorten the timeout of real clients and skip the recovery check", .slow)

@@ -15,7 +15,7 @@ struct HealingHuntTests {
   private let rolling = 2, losses = 4, zoneOutage = 8
 
   private func hunt(_ name: String = "three", _ settings: (String, String)...) throws -> PlannedHunt {
-    let path = "\(Repository.root)/scenarios/healing/hunt-\(name).yaml"
+    let path = "\(Repository.root)/Tests/Scenarios/healing/hunt-\(name).yaml"
     return PlannedHunt(try ScenarioReader.read(path: path, settings: settings))
   }
 
@@ -75,8 +75,17 @@ struct HealingHuntTests {
     let hunt = try hunt("five-in-zones")
     for number in 1...30 {
       let names = try hunt.scenario(number).validated?.expectations.map(\.name)
-      #expect(names == ["safety", "linearizable", "available", "redundancy"])
+      #expect(names == ["safety", "linearizable", "available", "redundancy", "no_harm"])
     }
+  }
+
+  @Test("A hunt keeps a limit on harm, and finds a loop that does harm without one", .slow)
+  func harm() throws {
+    #expect(try hunt("three", ("expect", "[{measure: harm, at_most: 9}]")).points[0].uncheckedNotice == nil)
+    let hunt = try hunt(
+      "three", ("expect", "[safety]"), ("cluster.raft.healing.remediations", "[remove]"),
+      ("cluster.raft.healing.disable_safeguards", "[minimum_size]"))
+    #expect(try (1...40).contains { try hunt.perform($0).groupID == "no-harm-remove" })
   }
 
   @Test("A hunt says what it cannot test")

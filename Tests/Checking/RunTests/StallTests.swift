@@ -53,31 +53,13 @@ struct StallTests {
     #expect(excuse.detail.contains("n5 has lost durable data"), "\(excuse.detail)")
   }
 
-  @Test("An unexplained stall is a violation that names what the cluster is waiting for")
+  @Test("A stall with a working majority is a violation")
   func stall() throws {
-    let (early, first) = try Self.recovery(Self.text("1ms", faults: "[{at: 3s, for: 2s, crash: majority}]"))
+    let (early, _) = try Self.recovery(Self.text("1ms", faults: "[{at: 3s, for: 2s, crash: majority}]"))
     #expect(early.verdict == .violation)
-    #expect(["there is no leader", " leads term "].contains { first.detail.contains($0) }, "\(first.detail)")
     // No vote is durable in time.
-    let (slow, second) = try Self.recovery(
+    let (slow, _) = try Self.recovery(
       Self.text("1s", faults: "[{at: 3s, for: 1s, crash: all}]", more: "disks: {sync: 3s}"))
     #expect(slow.verdict == .violation)
-    #expect(second.detail.contains("there is no leader; n"), "\(second.detail)")
-    #expect(second.detail.contains("and waits for its disk"), "\(second.detail)")
-  }
-
-  @Test("A stall caused by slow disks reports the commit index or the missing leader")
-  func slowFollowers() throws {
-    var found: Set<String> = []
-    for seed: UInt64 in 1...10 {
-      let (result, finding) = try Self.recovery(
-        Self.text(
-          "150ms", faults: "[{at: 3s, for: 20ms, restart: leader}]".replacing("for: 20ms, ", with: ""),
-          more: "disks: {hosts: [{nodes: [n2, n3], sync: 400ms}]}"), seed: seed)
-      guard result.verdict == .violation else { continue }
-      if finding.detail.contains("has committed up to") { found.insert("leader") }
-      if finding.detail.contains("there is no leader") { found.insert("election") }
-    }
-    #expect(!found.isEmpty)
   }
 }

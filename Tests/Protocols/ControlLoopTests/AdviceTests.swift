@@ -92,14 +92,12 @@ struct AdviceTests {
     #expect(harness.actions.first == expected)
   }
 
-  @Test(
-    "A saturated CPU needs no second sample, except under the playbook policy",
-    arguments: [Policy.guarded, .playbook])
-  func severeSymptom(policy: Policy) {
-    var harness = unhealthy { $0.policy = policy }
-    harness.levels = [cpu: 990_000]
+  @Test("A saturated CPU needs no second sample", arguments: [930_000, 990_000])
+  func severeSymptom(load: Int64) {
+    var harness = unhealthy { $0.policy = .guarded }
+    harness.levels = [cpu: load]
     harness.run(for: s(3))
-    #expect(harness.tries.first?.at == (policy == .playbook ? t(1) : t(0)))
+    #expect(harness.tries.first?.at == (load < 950_000 ? t(1) : t(0)))
   }
 
   @Test("A throttle ends when the CPU has idle time again, and returns without a cooldown")
@@ -151,7 +149,7 @@ struct AdviceTests {
     "Simultaneous incidents on three nodes temporarily suspend disruptive remediations",
     arguments: [2, 3] as [UInt32])
   func storm(nodes: UInt32) {
-    let settings = settings { $0.storm = StormRule() }
+    let settings = settings { $0.stormWindow = .seconds(5) }
     var advisor = Advisor()
     func ask(from start: Int64) -> [Advice] {
       for node in 0..<nodes { advisor.take(question(node), settings, at: t(start + Int64(node))) }

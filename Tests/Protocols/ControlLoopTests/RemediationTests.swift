@@ -100,7 +100,7 @@ struct RemediationTests {
     var harness = unhealthy()
     harness.levels[service] = 990_000
     harness.effect = { harness, _, _ in harness.levels = [cpu: 100_000] }
-    harness.run(for: s(5))
+    harness.run(for: s(4))
     #expect(harness.actions == [.restart] && !harness.loop.analyzer.isSymptom(cpu) && harness.closed.isEmpty)
     harness.run(for: s(2))
     #expect(harness.closed == [.runaway])

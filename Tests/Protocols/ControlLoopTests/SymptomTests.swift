@@ -26,16 +26,16 @@ struct SymptomTests {
   @Test("A breach is confirmed only by a fresh sample, not by the same one again")
   func onceEach() {
     var harness = DefaultHarness()
-    harness.levels[cpu] = 990_000
+    harness.levels[cpu] = 930_000
     harness.cycle()
     harness.levels = [:]
     for second in 1...3 {
       harness.now = t(Int64(second))
-      harness.loop.observe(Sample(cpu, 990_000, at: .zero))
+      harness.loop.observe(Sample(cpu, 930_000, at: .zero))
       harness.cycle()
     }
     #expect(harness.causes.isEmpty)
-    harness.loop.observe(Sample(cpu, 990_000, at: harness.now))
+    harness.loop.observe(Sample(cpu, 930_000, at: harness.now))
     harness.cycle()
     #expect(harness.causes == [.runaway])
   }
@@ -45,7 +45,7 @@ struct SymptomTests {
     var harness = DefaultHarness()
     for second in [0, 10, 20] {
       harness.now = t(Int64(second))
-      harness.levels[cpu] = 990_000
+      harness.levels[cpu] = 930_000
       harness.cycle()
     }
     #expect(harness.causes.isEmpty)

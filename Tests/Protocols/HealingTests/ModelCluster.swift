@@ -24,7 +24,10 @@ struct ModelCluster {
     var settings = ClusterHealingSettings()
     configure(&settings)
     let nodes = roles.indices.map { NodeID(UInt32($0)) }
-    let prepared = settings.prepared(size: 3, nodes: nodes.map(\.name), zones: zip(zones, nodes).map { ($0, [$1]) })
+    let groups = Set(zones).sorted().map { name in
+      HostGroup(name: name, hosts: zip(zones, nodes).filter { $0.0 == name }.map(\.1))
+    }
+    let prepared = settings.prepared(size: 3, nodes: nodes.map(\.name), domains: FailureDomains(zones: groups))
     healer = ClusterHealer(id: nodes[0], settings: Boxed(prepared))
   }
 

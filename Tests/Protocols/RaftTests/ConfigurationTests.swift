@@ -93,7 +93,7 @@ struct ConfigurationTests {
     let entry = Entry(term: 3, configuration: configuration)
     let command = Entry(term: 3, command: entry.command)
     #expect(entry.configuration == configuration && command.configuration == nil)
-    #expect(entry != command && entry.fingerprint != command.fingerprint && !entry.isNoop)
+    #expect(entry != command && entry.fingerprint != command.fingerprint && entry.count > 0)
   }
 
   @Test("A server that is not a voter follows a leader but never campaigns")

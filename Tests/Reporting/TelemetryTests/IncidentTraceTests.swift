@@ -62,7 +62,7 @@ struct IncidentTraceTests {
 
   @Test("The trace of a leadership transfer has the election, and the new leader's work on the same node")
   func transfer() throws {
-    let result = try Run(scenario("[{at: 2s, load: {nodes: n1, cpu: 95%, of: host}}]")).perform()
+    let result = try Run(scenario("[{at: 2s, disk: {nodes: n1, sync: 300ms}}]")).perform()
     let nodes = try firstIncident(result)
     let successor = try #require(nodes[.election]?.first)
     #expect(nodes[.leadershipTransfer] == [1] && nodes[.vote]?.count == 2)

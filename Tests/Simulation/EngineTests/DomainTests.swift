@@ -6,7 +6,11 @@ import Testing
 @Suite("Failure domains and power loss")
 struct DomainTests {
   static let domains = FailureDomains(
-    zones: [[NodeID(0), NodeID(1)], [NodeID(2), NodeID(3)], [NodeID(4)]], racks: [[NodeID(1)], [NodeID(3)]])
+    zones: [[0, 1], [2, 3], [4]].map(group), racks: [[1], [3]].map(group))
+
+  private static func group(_ nodes: [UInt32]) -> HostGroup {
+    HostGroup(name: "\(nodes)", hosts: nodes.map { NodeID($0) })
+  }
 
   static func targetedNodes(_ selector: Selector, seed: UInt64 = 1, ready: Int? = nil) -> [Int] {
     var probes = Array(repeating: Probe(), count: 5)

@@ -50,8 +50,7 @@ struct HealingTests {
       #expect((0..<5).filter { harness.simulation.isUp($0) } == core)
       #expect(harness.record(0).occurrences[0].until == nil)
       let down = try #require((0..<5).first { !core.contains($0) })
-      #expect(harness.simulation.condition(of: down).state == .down)
-      #expect(harness.simulation.faults(holding: down).map(\.fault) == [0])
+      #expect(harness.simulation.state(ofProcess: down) == .down)
     }
   }
 
@@ -75,7 +74,6 @@ struct HealingTests {
     let inside = core[0]
     let outside = try #require((0..<5).first { !core.contains($0) })
     #expect(harness.simulation.connects(core[0], core[1]) && !harness.simulation.connects(inside, outside))
-    #expect(harness.simulation.faults(from: outside, to: inside).map(\.fault) == [0])
     #expect(Self.heard(harness).contains([core[1], core[0]]) && !Self.heard(harness).contains([outside, inside]))
   }
 
@@ -88,10 +86,8 @@ struct HealingTests {
     ])
     let core = try #require(harness.simulation.healedCore)
     for node in 0..<5 {
-      let condition = harness.simulation.condition(of: node)
-      #expect(condition.isHealthy == core.contains(node))
-      #expect(condition.state == (core.contains(node) ? .up : .paused))
-      #expect(condition.diskStalls != core.contains(node) && condition.clockIsFrozen != core.contains(node))
+      #expect(harness.simulation.problem(of: node) == (core.contains(node) ? nil : "is paused"))
+      #expect(harness.simulation.state(ofProcess: node) == (core.contains(node) ? .up : .paused))
     }
     #expect(
       harness.simulation.largestConnectedGroup(among: Array(0..<harness.simulation.plan.nodes)).members == core)

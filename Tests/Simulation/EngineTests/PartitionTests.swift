@@ -57,7 +57,7 @@ struct PartitionTests {
     let sides: [Selector] = [
       .all, .random, .majority, .minority, .some, hosts(1), hosts(0, 2), .domain(.zone, .random),
     ]
-    let zones = FailureDomains(zones: [[NodeID(0)], [NodeID(1)], [NodeID(2)]])
+    let zones = FailureDomains(zones: (0..<3).map { HostGroup(name: "z\($0)", hosts: [NodeID($0)]) })
     for from in sides {
       for to in sides where from != hosts(1) || to != hosts(1) {
         for seed: UInt64 in 1...5 {

@@ -138,7 +138,7 @@ extension HostileInput {
       "4:35: cluster.nodes.raft: found '1'; expected a map with election_timeout, heartbeat, pre_vote, check_quorum, "
         + "leader_stickiness, clock_error, batch, batch_size, in_flight, in_flight_size, queue, queue_size, reads, "
         + "segment, wire_version, candidate_timeout, backoff, replicate, election_policy, quorums, randomize, "
-        + "snapshots, voters, healing, work, initial_state or sessions"),
+        + "snapshots, voters, healing, blocking_sync, work, initial_state or sessions"),
     .init(
       "a wire version for gossip",
       cluster("{nodes: [{name: a, raft: {wire_version: 1}}, b, d], program: gossip}"),

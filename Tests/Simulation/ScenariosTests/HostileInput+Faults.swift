@@ -309,7 +309,7 @@ extension HostileInput {
       "a mistyped expectation",
       expect("[safty]"),
       "5:10: expect: found 'safty'; expected safety, linearizable, read_your_writes, monotonic_reads, "
-        + "monotonic_writes, committed_reads, equal_replicas, no_leaks, available, recovers, eventually, redundancy, measure, sometimes, without, consensus, agree, monotonic or a model such as serializable; did you mean 'safety'?"
+        + "monotonic_writes, committed_reads, equal_replicas, no_leaks, no_harm, available, recovers, eventually, redundancy, measure, sometimes, without, consensus, agree, monotonic or a model such as serializable; did you mean 'safety'?"
     ),
     .init(
       "an expectation twice",

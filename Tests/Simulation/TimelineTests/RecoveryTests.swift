@@ -85,6 +85,7 @@ struct RecoveryTests {
       attempt.ended = attempt.invoked + .milliseconds(99)
       attempt.outcome = outcome == "." ? .ok : outcome == "?" ? nil : .fail
       attempt.isRefused = outcome == "r"
+      if attempt.isRefused { attempt.error = FailureReason("conflict", []) }
       change(&attempt, number)
       return attempt
     }
@@ -124,6 +125,19 @@ struct RecoveryTests {
     let conflicts = timeline(successes(2) + String(repeating: "r.", count: 40)) { $0.key = .integer(Int64($1 % 2)) }
     let gaps = Recovery(conflicts, since: .zero + .milliseconds(150)).gaps()
     #expect(gaps.map(\.subject) == [.key(.integer(0), .init("put"))])
+  }
+
+  @Test("Conflicts become errors when they outnumber the successes", arguments: [("r.", false), ("rrrr.", true)])
+  func conflicts(pattern: String, hasErrors: Bool) {
+    var log = AttemptLog()
+    for (number, outcome) in String(repeating: pattern, count: 20).enumerated() {
+      let error: [HistoryEvent.Field] = outcome == "r" ? [.init(name: "error", value: "conflict: locked")] : []
+      for (kind, fields) in [(HistoryEvent.Kind.invoke, []), (.outcome(outcome == "r" ? .fail : .ok), error)] {
+        log.add(
+          HistoryEvent(operation: UInt64(number), kind: kind, at: .zero, process: 0, name: "put", fields: fields))
+      }
+    }
+    #expect(log.completed.contains(where: \.hasFailed) == hasErrors)
   }
 
   @Test("A dead kind of operation is another finding than a dead system")

@@ -10,6 +10,10 @@ cluster.server.healing:
   incarnation: process_start_time_seconds
   sensors:
     sync_time: {mean: etcd_disk_wal_fsync_duration_seconds}
+    # A linearizable read shows whether the cluster serves.
+    failing_callers:
+      check:
+        - http: POST http://${node}:2379/v3/kv/range {"key":"AA=="}
   actions:
     transfer_leadership:
       - http: POST http://${leader}:2379/v3/maintenance/transfer-leadership {"targetID":"${node.id}"}

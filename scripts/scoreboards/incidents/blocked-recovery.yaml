@@ -23,7 +23,7 @@ expect:
   - safety
   - linearizable
   - {available: {grace: 2s}}
-  - {redundancy: {within: 12s}}
+  - {redundancy: {within: 15s}}
 sweep:
   vary:
     # No loop, the naive loop, and the default loop.

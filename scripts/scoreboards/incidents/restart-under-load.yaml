@@ -29,4 +29,5 @@ sweep:
       - off
       - playbook: {cpu_starved: [restart]}
         disable_safeguards: [common_cause, quorum, cooldown]
+        policy: {command: [python3, naive.py, default]}
       - on

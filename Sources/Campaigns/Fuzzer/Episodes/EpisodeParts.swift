@@ -66,7 +66,7 @@ struct EpisodeParts {
   var patience: Nanoseconds { draws.time(reactionTime * 4, reactionTime * 5) }
 
   func choosesAction(_ chance: Chance) -> Bool {
-    draws.happens(withProbability: point.plan.odds[chance] * actionFactor)
+    draws.happens(withProbability: chance.probability * actionFactor)
   }
 
   // MARK: Targets

@@ -55,7 +55,7 @@ final class ScheduleBuilder {
     self.draws = draws
     trial = HuntTrial(setup: setup)
     self.knowledge = knowledge
-    let own = Draws(seed: setup.environment ?? 0, stream: 1, odds: point.plan.odds)
+    let own = Draws(seed: setup.environment ?? 0, stream: 1)
     let usefulSteps = point.plan.clockError.count * 30 / point.span.count
     maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
     source = point.faultSource(victims: Self.victims(at: point, own), dependencies: dependencies, draws)

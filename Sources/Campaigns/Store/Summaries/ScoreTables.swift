@@ -26,60 +26,77 @@ package struct ScoreTables {
     return text(estimate.value) + (estimate.high.map { " ± \(text($0 - estimate.value))" } ?? "")
   }
 
-  /// Explains the scale of the scores and the columns of `ranking`.
+  /// What the policies are compared with in each trial.
+  var reference: String { scores.hasScale ? "the best fixed configuration" : Scores.defaultPolicy }
+
+  /// Explains the columns of `ranking`.
   var legend: String {
-    let lower = Self.text(scores.mean(\.lower).value)
-    let upper = Self.text(scores.mean(\.upper).value)
-    let references = scores.trials.map {
-      $0.runs.contains { $0.policy == Scores.oracle } ? "the oracle" : "perfect service"
-    }
-    let best = "the best fixed configuration (\(lower) % utility)"
-    let top = "\(references.distinct.joined(separator: " or ")) (\(upper) %)"
+    let lower = "\(reference) (\(Self.text(scores.mean(\.lower).value)) % utility)"
+    let upper = "the oracle (\(Self.text(scores.mean { $0.upper ?? 0 }.value)) %)"
     let scale =
-      scores.score(0) == nil
-      ? "There are no scores, because \(top) is less than one point above \(best)."
-      : "0 is \(best), and 100 is \(top)."
-    return
-      "\(scale)\nIntervals are 95 %, and differences are paired. The worst case is in points of utility, relative to 0."
+      if !scores.hasScale {
+        "Each Δ is the difference from \(lower)."
+      } else if scores.score(0) == nil {
+        "There are no scores, because \(upper) is less than one point above \(lower)."
+      } else { "0 is \(lower), and 100 is \(upper)." }
+    return "\(scale)\nIntervals are 95 %, and differences are paired. The worst case is in points of utility."
   }
 
   var ranking: [[String]] {
-    let standard = scores.policies.firstIndex(of: Scores.defaultPolicy)
-    let comparison = standard == nil ? [] : ["vs. \(Scores.defaultPolicy)"]
-    var rows = [["policy", "score", "vs. next"] + comparison + ["utility, %", "worst case"]]
-    for (rank, policy) in order.enumerated() {
-      let others = [order.dropFirst(rank + 1).first] + comparison.map { _ in standard }
-      let differences = others.map { other in
-        Self.text(other.flatMap { $0 == policy ? nil : scores.difference(policy, minus: $0) })
-      }
+    let columns = scores.hasScale ? scoreColumns : differenceColumns
+    let rows = order.enumerated().map { rank, policy in
       let worst = scores.worstTrial(policy)
-      rows.append(
-        ["\(rank + 1). \(scores.policies[policy])", Self.text(scores.score(policy))] + differences + [
-          Self.text(scores.mean { $0.runs[policy].utility }.value),
-          "\(worst.scenario): \(Self.text(worst.gain(policy)))",
-        ])
+      return ["\(rank + 1). \(scores.policies[policy])"] + columns.map { Self.text($0.estimate(policy)) } + [
+        Self.text(scores.mean { $0.runs[policy].utility }.value),
+        "\(worst.scenario): \(Self.text(worst.gain(policy)))",
+      ]
     }
-    return rows
+    return [["policy"] + columns.map(\.title) + ["utility, %", "worst case"]] + rows
   }
 
-  /// The score of each row's policy minus that of each column's.
-  var differences: [[String]] {
-    let header = ["policy"] + order.indices.map { "minus \($0 + 1)." }
-    return [header]
-      + order.enumerated().map { rank, policy in
-        ["\(rank + 1). \(scores.policies[policy])"]
-          + order.map { Self.text($0 == policy ? nil : scores.difference(policy, minus: $0)) }
-      }
+  private typealias Column = (title: String, estimate: (_ policy: Int) -> Estimate?)
+
+  private var scoreColumns: [Column] {
+    func difference(_ policy: Int, _ other: Int?) -> Estimate? {
+      other.flatMap { $0 == policy ? nil : scores.difference(policy, minus: $0) }
+    }
+    var columns: [Column] = [
+      ("score", scores.score),
+      ("vs. next", { policy in difference(policy, order.drop { $0 != policy }.dropFirst().first) }),
+    ]
+    if let standard = scores.policies.firstIndex(of: Scores.defaultPolicy) {
+      columns.append(("vs. \(Scores.defaultPolicy)", { difference($0, standard) }))
+    }
+    return columns
   }
 
-  /// For each family, the utility at score 0, and the gains of the policies and of the upper reference over it.
+  private var differenceColumns: [Column] {
+    let measures = [
+      ("Δ utility, points", "utility", 1.0), ("Δ remediations", "remediations", 1),
+      ("Δ time without redundancy, s", "time_without_redundancy", 1e9),
+    ]
+    return measures.map { title, name, unit in
+      (
+        title,
+        { policy in
+          scores.mean {
+            ($0.runs[policy].measures[name, default: 0] - $0.reference.measures[name, default: 0]) / unit
+          }
+        }
+      )
+    }
+  }
+
+  /// For each family, the utility of the reference, and the gains of the policies and of the oracle over it.
   var families: [[String]] {
-    let header = ["family", "utility at 0"] + order.map { scores.policies[$0] } + ["at 100"]
+    let header =
+      ["family", "reference"] + order.map { scores.policies[$0] } + (scores.hasScale ? [Scores.oracle] : [])
     return [header]
       + scores.families.map { family in
         func mean(_ figure: (Scores.Trial) -> Double) -> Estimate { Intervals.mean(family.trials.map(figure)) }
         return [family.name, Self.text(mean(\.lower).value)]
-          + order.map { policy in Self.text(mean { $0.gain(policy) }) } + [Self.text(mean { $0.upper - $0.lower })]
+          + order.map { policy in Self.text(mean { $0.gain(policy) }) }
+          + (scores.hasScale ? [Self.text(mean(\.possibleGain))] : [])
       }
   }
 
@@ -89,7 +106,7 @@ package struct ScoreTables {
   }
 
   package var fullMarkdown: String {
-    "\(rankingMarkdown)\nPoints of utility above the best fixed configuration:\n\n"
+    "\(rankingMarkdown)\nPoints of utility above \(reference):\n\n"
       + MarkdownTable.text(families, textColumns: 1)
   }
 }

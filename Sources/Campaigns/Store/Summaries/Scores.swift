@@ -3,8 +3,9 @@ import FaultlinePrimitives
 import FaultlineStatistics
 import FaultlineText
 
-/// The scores of self-healing policies on a scenario suite. Each policy's `utility` measure is scaled so that the best
-/// fixed configuration scores 0, and an oracle that knows the injected faults scores 100.
+/// The scores of self-healing policies on a scenario suite. If there is an oracle that knows the injected faults,
+/// each policy's `utility` is scaled so that the best fixed configuration scores 0, and the oracle 100. Otherwise, the
+/// policies are only compared with the default policy.
 package struct Scores {
   /// A scenario of the sweep. Its grid points are the scored policies, then the rest of `fixed`, then the oracle.
   package struct Case {
@@ -40,12 +41,15 @@ package struct Scores {
     let seed: Int64
     /// The runs in the order of the grid points.
     let runs: [Run]
-    /// The utility of the fixed configuration that did best in this trial.
-    let lower: Double
-    /// The utility of the oracle, or of perfect service if there is none. Never below `lower`.
-    let upper: Double
+    /// The fixed configuration that did best in this trial, or the default policy if there is no oracle.
+    let reference: Run
+    /// The utility of the oracle, but at least `lower`; nil if there is none.
+    let upper: Double?
 
-    /// Returns how much higher a policy's utility is than that of the best fixed configuration, in percentage points.
+    var lower: Double { reference.utility }
+    var possibleGain: Double { upper.map { $0 - lower } ?? 0 }
+
+    /// Returns how much higher a policy's utility is than that of the reference, in percentage points.
     func gain(_ policy: Int) -> Double { runs[policy].utility - lower }
   }
 
@@ -57,12 +61,12 @@ package struct Scores {
 
   package static let defaultPolicy = "guarded"
   static let oracle = "oracle"
-  private static let perfectUtility = 100.0
   /// The mean gain of the oracle, in percentage points, below which a score would mostly be noise.
   private static let minOracleGain = 1.0
   /// The measures exported as columns of `csv`. Durations are in nanoseconds.
   private static let measures = [
     "utility", "availability", "degraded_answers", "remediations", "spare_time", "response_time",
+    "time_without_redundancy",
   ]
 
   /// The names of the scored policies. The first is `none`.
@@ -91,10 +95,13 @@ package struct Scores {
       }
       for (index, seed) in set.seeds.enumerated() {
         let runs = points.map { $0[index] }
-        let lower = runs.filter { each.fixed.contains($0.policy) }.map(\.utility).reduce(runs[0].utility, max)
-        let upper = runs.first { $0.policy == Self.oracle }?.utility ?? Self.perfectUtility
+        let candidates = runs.filter {
+          each.fixed.contains($0.policy) || each.hasOracle && $0.policy == policies[0]
+        }
+        let reference = candidates.reduce(candidates[0]) { $1.utility > $0.utility ? $1 : $0 }
+        let upper = runs.first { $0.policy == Self.oracle }.map { max($0.utility, reference.utility) }
         trials[each.family, default: []].append(
-          Trial(scenario: each.scenario, seed: seed, runs: runs, lower: lower, upper: max(upper, lower)))
+          Trial(scenario: each.scenario, seed: seed, runs: runs, reference: reference, upper: upper))
       }
     }
     self.policies = policies
@@ -119,6 +126,8 @@ package struct Scores {
 
   var trials: [Trial] { families.flatMap(\.trials) }
 
+  var hasScale: Bool { trials.allSatisfy { $0.upper != nil } }
+
   /// The indices of the policies, best first.
   var ranking: [Int] {
     let utilities = policies.indices.map { policy in mean { $0.runs[policy].utility }.value }
@@ -133,30 +142,33 @@ package struct Scores {
   /// Returns a policy's score, or nil if the oracle gains too little.
   func score(_ policy: Int) -> Estimate? { scaled { $0.gain(policy) } }
 
-  /// Returns the difference between two scores, from the differences within each trial.
-  func difference(_ policy: Int, minus other: Int) -> Estimate? { scaled { $0.gain(policy) - $0.gain(other) } }
+  /// Returns the difference between two scores, or between two utilities if there is no scale.
+  func difference(_ policy: Int, minus other: Int) -> Estimate? {
+    func paired(_ trial: Trial) -> Double { trial.gain(policy) - trial.gain(other) }
+    return hasScale ? scaled(paired) : mean(paired)
+  }
 
   /// Returns a utility gain as a percentage of the oracle's gain. The confidence interval uses the combined ratio
   /// estimator (Cochran, "Sampling Techniques", 1977, section 6.11).
   private func scaled(_ gain: (Trial) -> Double) -> Estimate? {
-    let possible = mean { $0.upper - $0.lower }.value
-    guard possible >= Self.minOracleGain else { return nil }
+    let possible = mean(\.possibleGain).value
+    guard hasScale, possible >= Self.minOracleGain else { return nil }
     let ratio = mean(gain).value / possible
     // With a single trial in which there is something to gain, the estimator would claim certainty.
-    guard trials.count(where: { $0.upper > $0.lower }) > 1 else {
+    guard trials.count(where: { $0.possibleGain > 0 }) > 1 else {
       return Estimate(value: 100 * ratio, low: nil, high: nil)
     }
-    return mean { 100 * (ratio + (gain($0) - ratio * ($0.upper - $0.lower)) / possible) }
+    return mean { 100 * (ratio + (gain($0) - ratio * $0.possibleGain) / possible) }
   }
 
-  /// Returns the trial in which a policy gains least over the best fixed configuration.
+  /// Returns the trial in which a policy gains least over the reference.
   func worstTrial(_ policy: Int) -> Trial {
     trials.reduce(families[0].trials[0]) { $1.gain(policy) < $0.gain(policy) ? $1 : $0 }
   }
 
   /// The results as CSV, with one line per run.
   package var csv: [UInt8] {
-    let titles = Self.measures.map { $0.hasSuffix("_time") ? $0 + "_ns" : $0 }
+    let titles = Self.measures.map { $0.contains("time") ? $0 + "_ns" : $0 }
     var bytes = ResultSet.line(
       ["scenario", "policy", "seed"] + titles + ["family", "utility_at_0", "utility_at_100"])
     for family in families {
@@ -165,7 +177,7 @@ package struct Scores {
           let values = Self.measures.map { run.measures[$0].map { "\($0)" } ?? "" }
           bytes += ResultSet.line(
             [trial.scenario, run.policy, "\(trial.seed)"] + values + [
-              family.name, "\(trial.lower)", "\(trial.upper)",
+              family.name, "\(trial.lower)", trial.upper.map { "\($0)" } ?? "",
             ])
         }
       }

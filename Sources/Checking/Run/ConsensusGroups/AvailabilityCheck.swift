@@ -15,8 +15,6 @@ struct AvailabilityCheck {
 
   /// The number of successes in a row that end a disruption. It lets a tenth of the operations fail.
   private static let successesAfterDisruption = 20
-  /// Contention does not explain this many conflicts in a row.
-  private static let maxConflicts = 20
 
   private let clients: ClientMeasures
   private let plan: GroupPlan
@@ -55,21 +53,31 @@ struct AvailabilityCheck {
 
   func result(grace: Nanoseconds) -> CheckResult {
     let limit = HumanFormat.duration(grace.count)
+    let tolerance = clients.tolerance
+    var idle: String?
     var served: [Instant] = []
     var checked = Nanoseconds.zero
     for window in windows {
       let times = window.times.clamped(to: clients.timeline.workload.lowerBound..<Instant.never)
       guard times.length > grace else { continue }
       let owed = owedOperations(in: window, times, grace: grace)
-      let all = disruptions(in: owed, of: [.kind, .kindOnServer, .key], beyond: grace)
+      let all = outages(in: owed.tolerating(tolerance), of: [.kind, .kindOnServer, .key], beyond: grace)
       if let late = all.first(where: { isSignificant($0.disruption, in: window) }) {
         let detail = describe(late.disruption, of: late.name, among: late.operations, in: window)
-        return .violated("\(detail); expected service within \(limit)")
+        // The errors of simulated clients are all alike.
+        let clues = clients.isReal ? [.name(late.category)] + (late.disruption.lastError.error?.clues ?? []) : []
+        return .violated("\(detail); expected service within \(limit)", clues: clues)
+      }
+      let hasFault = clients.faults.contains { times.overlaps($0.from..<($0.until ?? clients.end)) }
+      if hasFault,
+        !clients.operations.contains(where: { $0.ended > times.lowerBound && $0.invoked < times.upperBound })
+      {
+        idle = idle ?? "no client made a request \(times.text)"
       }
       served += owed.attempts.filter { $0.isServed && $0.ended >= times.lowerBound + grace }.map(\.ended)
       checked = checked + times.length - grace
     }
-    if let reason = unjudgedOutage(grace: grace) { return .inconclusive("not checked: \(reason)") }
+    if let reason = unjudgedOutage(grace: grace) ?? idle { return .inconclusive("not checked: \(reason)") }
     guard !served.isEmpty else {
       return .inconclusive(
         "not checked: no operation completed after a \(plan.quorumName) had been up and connected for \(limit)")
@@ -79,25 +87,28 @@ struct AvailabilityCheck {
         + "in the \(HumanFormat.duration(checked.count)) after grace periods)", Evidence(.operations, at: served))
   }
 
+  /// A disruption of one class or subject.
+  private struct PartialOutage {
+    let name: String
+    /// What stays the same when a bug strikes another server or key.
+    let category: String
+    let operations: [Attempt]
+    let disruption: Disruption
+  }
+
   /// Returns the disruptions that lasted longer than `grace`, of each class and of the subjects in `dimensions`.
-  private func disruptions(in all: Timeline, of dimensions: [Subject.Dimension], beyond grace: Nanoseconds) -> [(
-    name: String, operations: [Attempt], disruption: Disruption
-  )] {
-    guard all.attempts.contains(where: { $0.outcome != .ok }) else { return [] }
-    let timeline = all.tolerating(clients.tolerance)
-    func find(_ name: String, _ operations: [Attempt], successes: Int, errors: Int = 1) -> [(
-      String, [Attempt], Disruption
-    )] {
-      Timeline(operations, workload: all.workload).disruptions(endingAfter: successes)
-        .filter { $0.provenLength > grace && $0.errors.count >= errors }.map { (name, operations, $0) }
-    }
-    let classes = timeline.classes.flatMap { name, operations in
-      find("\(name)", operations, successes: Self.successesAfterDisruption)
-        + find("\(name)", operations.map(\.withConflictAsError), successes: 1, errors: Self.maxConflicts)
-    }
+  private func outages(in timeline: Timeline, of dimensions: [Subject.Dimension], beyond grace: Nanoseconds)
+    -> [PartialOutage]
+  {
+    guard timeline.attempts.contains(where: \.hasFailed) else { return [] }
+    let classes = timeline.classes.map { ("\($0)", "\($0)", $1, Self.successesAfterDisruption) }
     // A subject may get too few of the operations for a streak, so it fails only without any success.
-    let subjects = dimensions.flatMap(timeline.attempts.grouped).filter { $1.contains(where: \.hasFailed) }
-    return classes + subjects.flatMap { find($0.phrase([]), $1, successes: 1) }
+    let subjects = dimensions.flatMap(timeline.attempts.grouped).map { ($0.phrase([]), $0.category, $1, 1) }
+    return (classes + subjects).flatMap { name, category, operations, successes in
+      Timeline(operations, workload: timeline.workload).disruptions(endingAfter: successes)
+        .filter { $0.provenLength > grace }
+        .map { PartialOutage(name: name, category: category, operations: operations, disruption: $0) }
+    }
   }
 
   // MARK: Owed time
@@ -146,7 +157,9 @@ struct AvailabilityCheck {
     if errors.allSatisfy({ $0.server != nil }) { return true }
     let state = window.state(at: disruption.start)
     let missing = Set(state.members + plan.members).count - state.majority.count
-    return errors.grouped(by: .client).contains { $0.attempts.count > missing + 1 }
+    let stuck = errors.grouped(by: .client).count { $0.attempts.count > missing + 1 }
+    // A real client that names no server may be tied to one that is down.
+    return stuck > 0 && (!clients.isReal || missing == 0 || stuck == clientHosts.count)
   }
 
   private func describe(
@@ -172,39 +185,47 @@ struct AvailabilityCheck {
   /// Describes the first outage that lasted longer than `grace` without an excuse, or had not ended when the run did.
   private func unjudgedOutage(grace: Nanoseconds) -> String? {
     guard !states.isEmpty else { return nil }
-    let relevant = clients.timeline.filter { !$0.isLocal && ($0.isServed || !isExcused($0)) }
-    for outage in relevant.outages {
-      let times = outage.start..<(outage.end - outage.idleAfter)
-      guard times.length > grace || outage.isOpen else { continue }
-      let during = relevant.filter { (outage.start...outage.end).contains($0.invoked) }
-      let failures = relevant.tolerating(clients.tolerance).attempts.count {
-        $0.hasFailed && (outage.start...outage.end).contains($0.invoked)
-      }
-      // Under a light load, tolerated errors can follow each other for a long time.
-      if failures == 0, during.attempts.contains(where: \.hasFailed) { continue }
-      if let reason = unexcused(times, beyond: grace) { return reason }
-      if outage.isOpen, failures >= Timeline.minSignificantErrors, !isExcused(states[...].state(at: outage.end)) {
-        return "the outage \(times.text) had not ended when the clients stopped"
+    func isRelevant(_ attempt: Attempt) -> Bool { !attempt.isLocal && (attempt.isServed || !isExcused(attempt)) }
+    let relevant = clients.timeline.filter(isRelevant)
+    // Excused errors show that a server has lost its role, so they are left out only afterward.
+    let unexpected = clients.timeline.tolerating(clients.tolerance).filter(isRelevant)
+    let ofServers = relevant.attempts.grouped(by: .server).flatMap { _, attempts in
+      Timeline(attempts, workload: relevant.workload).outages.filter {
+        !$0.isOpen && isHealthy(serverOf: attempts, at: $0.start)
       }
     }
-    return disruptions(in: relevant, of: [.server], beyond: grace).lazy.compactMap { _, operations, disruption in
-      let times = disruption.start..<disruption.lastError.invoked
+    for outage in relevant.outages + ofServers where outage.length > grace || outage.isOpen {
+      func failures(in timeline: Timeline) -> Int {
+        timeline.attempts.count { $0.hasFailed && (outage.start...outage.end).contains($0.invoked) }
+      }
+      // Under a light load, tolerated errors can follow each other for a long time.
+      if failures(in: unexpected) == 0, failures(in: relevant) > 0 { continue }
+      if let reason = unexcused(outage.start..<outage.end, beyond: grace) { return reason }
+      if outage.isOpen, failures(in: unexpected) >= Timeline.minSignificantErrors,
+        !isExcused(states[...].state(at: outage.end))
+      {
+        return "the outage \((outage.start..<outage.end).text) had not ended when the clients stopped"
+      }
+    }
+    return outages(in: unexpected, of: [.server], beyond: grace).lazy.compactMap { outage in
+      let times = outage.disruption.start..<outage.disruption.lastError.invoked
       // The errors that an excused outage has caused say nothing about the time around it.
-      let attempts = operations.filter {
+      let attempts = outage.operations.filter {
         times.contains($0.invoked) && !isExcused(states[...].state(at: $0.invoked))
       }
-      let state = states[...].state(at: disruption.lastError.invoked)
-      // A degraded server owes nothing, as long as the others serve.
-      let servers = Set(operations.map(server))
-      if servers.count == 1, let server = servers.first ?? nil,
-        !state.health.reaches(clientHosts, from: server)
-          || !state.members.contains(where: { $0 != server && state.health.reaches([$0], from: server) })
-      {
-        return nil
-      }
-      return attempts.count(where: \.hasFailed) > attempts.count(where: \.isServed)
-        ? unexcused(times, beyond: grace) : nil
+      let isMostlyDown = attempts.count(where: \.hasFailed) > attempts.count(where: \.isServed)
+      let matters = outage.category != "server" || isHealthy(serverOf: outage.operations, at: times.upperBound)
+      return isMostlyDown && matters ? unexcused(times, beyond: grace) : nil
     }.first
+  }
+
+  /// A degraded server owes nothing, as long as the others serve.
+  private func isHealthy(serverOf attempts: [Attempt], at time: Instant) -> Bool {
+    let state = states[...].state(at: time)
+    guard let server = attempts.first.flatMap(server), state.health.reaches(clientHosts, from: server) else {
+      return false
+    }
+    return state.members.contains { $0 != server && state.health.reaches([$0], from: server) }
   }
 
   private func unexcused(_ outage: Range<Instant>, beyond grace: Nanoseconds) -> String? {
@@ -232,15 +253,6 @@ struct AvailabilityCheck {
     let contacts = nodes.filter { node in leaders.contains { state.health.mayConnect(node, $0) } }
     guard !clientHosts.isEmpty else { return leaders.isEmpty }
     return !clientHosts.contains { client in contacts.contains { state.health.mayConnect(client, $0) } }
-  }
-}
-
-extension Attempt {
-  /// A lock can be taken for any time, so its conflicts stay refusals.
-  fileprivate var withConflictAsError: Attempt {
-    var attempt = self
-    attempt.isRefused = isRefused && (error == nil || name == "acquire")
-    return attempt
   }
 }
 

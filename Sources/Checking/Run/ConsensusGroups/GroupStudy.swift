@@ -64,7 +64,7 @@ struct GroupStudy {
     guard !states.isEmpty else { return [] }
     let time = Instant(nanoseconds: incident.atNS)
     let members = states[...].state(at: time).members
-    // A loop names its own node in a diagnosis of the whole group, such as a lost quorum.
+    // A loop names its own node in a diagnosis of the whole group, such as an outage.
     let subjects =
       clients.scenario.nodes(named: [incident.subject]) + (incident.subject == incident.node ? members : [])
     let peers = members + clients.scenario.nodes(named: [incident.node])
@@ -82,6 +82,11 @@ struct GroupStudy {
       membership.voters.count < record.size
     {
       return true
+    }
+    // The clients' own faults can cause an outage.
+    if incident.cause == "service_down" {
+      let time = Instant(nanoseconds: incident.atNS)
+      return impairments.contains { $0.times.overlaps(time - Self.symptomLifetime..<time) }
     }
     // A certificate ages because of a fault in the identity system, long before a link fails.
     if incident.cause.hasPrefix("identity_") { return clients.hadFaults }

@@ -17,8 +17,7 @@ struct RedundancyCheck {
   private let candidates: [NodeID]
   /// The nodes that are neither members nor spares. One of them may run the loop.
   private let managers: [NodeID]
-  /// The zone of each node that has one. Never iterated.
-  private var zones: [NodeID: String] = [:]
+  private let domains: FailureDomains
 
   init(_ clients: ClientMeasures, _ plan: GroupPlan, _ record: GroupRecord?, _ states: [GroupState]) {
     self.clients = clients
@@ -30,9 +29,7 @@ struct RedundancyCheck {
     candidates = clients.isReal ? plan.spares : plan.spares + plan.members
     let nodes = clients.scenario.cluster.nodes.indices.map { NodeID(UInt32($0)) }
     managers = Set(nodes).subtracting(plan.members + plan.spares).sorted()
-    for zone in clients.scenario.cluster.zones {
-      for node in zone.hosts { zones[node] = zone.name }
-    }
+    domains = clients.scenario.cluster.failureDomains
   }
 
   var figures: [Figures] {
@@ -53,7 +50,9 @@ struct RedundancyCheck {
     guard let last = losses.last else { return .held("no voter was lost", evidence) }
     // A fault without a duration stands for a permanent loss, so its end at `heal_at` is not a repair.
     let healAt = clients.scenario.healAt
-    let undecided = losses.filter { isOpen($0) || !hasRandomFaults && lasts($0, until: healAt) }
+    let undecided = losses.filter {
+      isOpen($0) || !hasRandomFaults && (lasts($0, until: healAt) || $0.times.length > bound && endsWithFault($0))
+    }
     for loss in undecided {
       let end = isOpen(loss) ? clients.end : healAt
       guard let chance = chances(in: loss).last(where: { $0.times.upperBound == end }) else { continue }
@@ -135,15 +134,14 @@ struct RedundancyCheck {
     }
   }
 
-  /// Returns the nodes that would not give a majority to one zone.
+  /// Returns the nodes that would not give a majority to one failure domain.
   private func spares(in state: GroupState) -> [NodeID] {
-    let lost = Set(state.voters).subtracting(state.intactVoters)
+    let lost = state.voters.filter { !state.intactVoters.contains($0) }
     // A member that was removed without a replacement can be added again.
     return (candidates + state.members).filter { node in
-      guard !state.voters.contains(node) else { return false }
-      guard let zone = zones[node], state.voters.count >= state.size else { return true }
-      let neighbors = state.voters.count { zones[$0] == zone }
-      return neighbors == 0 || (neighbors + 1) * 2 <= state.size || lost.contains { zones[$0] == zone }
+      !state.voters.contains(node)
+        && (state.voters.count < state.size
+          || !domains.wouldConcentrate(state.voters, adding: node, replacing: lost, size: state.size))
     }
   }
 

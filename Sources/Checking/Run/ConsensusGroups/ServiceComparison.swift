@@ -9,37 +9,141 @@ import FaultlineTimeline
 struct ServiceComparison {
   /// The interval in which the throughput of two runs is compared.
   private static let interval = Nanoseconds.seconds(1)
+  /// The remediations that neither stop a server nor copy its data.
+  private static let freeRemediations = ["transfer_leadership", "renew_identity", "remove"]
 
-  let run: Run
-  let clients: ClientMeasures
-  let record: GroupRecord?
+  private let run: Run
+  private let clients: ClientMeasures
+  private let record: GroupRecord?
+  private let requests: [ClientRequest]
+  /// The requests of the run without remediation; nil if it was not needed, or has ended early.
+  private var baseline: [ClientRequest]?
+  /// The first fault that was harder on the run than on its baseline; see `firstUnfairFault`.
+  private var unfairFault: FaultRecord.Occurrence?
 
-  /// Returns `utility`, and the measures that need a baseline run if the scenario requests one of them.
-  ///
   /// - Parameter canRepeat: false if the run ended early or was recorded from live processes.
-  func figures(canRepeat: Bool, while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> [Figures] {
-    guard let workload = run.scenario.workload else { return [] }
-    let scoring = run.scenario.group.scoring
-    let requests = clients.requests
-    guard
-      let utility = scoring.utility.value(
-        of: requests, timeout: workload.timeout, remediations: record?.disruptions ?? 0)
-    else { return [] }
+  init(
+    _ run: Run, _ clients: ClientMeasures, _ record: GroupRecord?, canRepeat: Bool,
+    while shouldContinue: @escaping () -> Bool
+  ) throws(Interrupted) {
+    self.run = run
+    self.clients = clients
+    self.record = record
+    requests = run.scenario.workload == nil ? [] : clients.requests
+    guard canRepeat, !requests.isEmpty, run.scenario.group.scoring.needsBaseline(in: run.scenario) else { return }
+    guard !actions.isEmpty, let scenario = run.scenario.withoutRemediations else {
+      baseline = requests
+      return
+    }
+    let visitor = BaselineVisitor(
+      end: .zero + clients.scenario.duration, budget: run.budget, shouldContinue: shouldContinue)
+    guard let (stop, recording, other) = scenario.simulate(seed: run.seed, digests: false, for: visitor) else {
+      throw Interrupted()
+    }
+    guard stop == .reached else { return }
+    baseline = ClientMeasures(scenario: clients.scenario, recording: recording, end: visitor.end).requests
+    unfairFault = other.flatMap { firstUnfairFault(other: $0, recording.faults) }
+  }
+
+  private var actions: [RunSummary.Incident.Action] {
+    (record?.incidents ?? []).flatMap(\.actions).filter { $0.outcome != "refused" }.sorted { $0.atNS < $1.atNS }
+  }
+
+  /// Returns the first fault that hit more healthy members than in the baseline run, or hit the leader only here. No
+  /// loop can foresee which nodes will fail, except that those of one failure domain fail together.
+  private func firstUnfairFault(other: GroupRecord, _ otherFaults: [FaultRecord]) -> FaultRecord.Occurrence? {
+    guard let record, let start = actions.first?.atNS else { return nil }
+    let domains = clients.scenario.cluster.failureDomains.all.map(\.hosts)
+    let unfair = zip(clients.recording.faults, otherFaults).flatMap { own, theirs in
+      own.occurrences.enumerated().filter { index, fault in
+        guard fault.from.nanoseconds > start else { return false }
+        // The runs differ even more if a trigger has fired in only one of them.
+        guard let twin = theirs.occurrences.dropFirst(index).first else { return true }
+        let hits = zip(victims(of: fault, record, clients.recording.faults), victims(of: twin, other, otherFaults))
+        let isPlacedBadly = zip(fault.sides, hits).contains {
+          domains.contains($0) && $1.0.members > max($1.1.members, 1)
+        }
+        return !isPlacedBadly && hits.contains { $0.members > $1.members || $0.leaders > $1.leaders }
+      }.map(\.element)
+    }
+    return unfair.min { $0.from < $1.from }
+  }
+
+  /// Counts, for each side of a fault, the members that had no fault of their own, and the leaders.
+  private func victims(of fault: FaultRecord.Occurrence, _ group: GroupRecord, _ all: [FaultRecord]) -> [(
+    members: Int, leaders: Int
+  )] {
+    let time = fault.from.nanoseconds
+    let membership = group.memberships.last { $0.atNS < time } ?? group.memberships[0]
+    let members = clients.scenario.nodes(named: membership.voters + membership.outgoing + membership.learners)
+    let leader = clients.scenario.nodes(named: [group.leaders.last { $0.atNS < time }?.node].compactMap(\.self))
+    let active = all.flatMap(\.occurrences).filter { $0.from < fault.from && $0.until ?? .never > fault.from }
+    let faulty = active.flatMap(\.sides).filter { $0.count == 1 }.joined()
+    return fault.sides.map { side in
+      (side.count { members.contains($0) && !faulty.contains($0) }, side.count(where: leader.contains))
+    }
+  }
+
+  /// Returns the requests as they were at the first unfair fault.
+  private func comparable(_ requests: [ClientRequest]) -> [ClientRequest] {
+    guard let end = unfairFault?.from else { return requests }
+    return requests.prefix { $0.at < end }.map { request in
+      var pending = ClientRequest(number: request.number, at: request.at, home: request.home, node: request.node)
+      pending.time = end - request.at
+      return request.time < pending.time ? request : pending
+    }
+  }
+
+  /// The measure `utility`, and those that need a baseline run if there is one.
+  var figures: [Figures] {
+    let weights = run.scenario.group.scoring.utility
+    let timeout = run.scenario.workload?.timeout ?? .zero
+    let costly = actions.count { !Self.freeRemediations.contains($0.remediation) }
+    // The end of the run may have cut the last requests short.
+    func score(of requests: [ClientRequest], remediations: Int) -> Double? {
+      let whole = requests.filter { $0.at + timeout < min(clients.end, .zero + clients.scenario.duration) }
+      return weights.value(of: whole, timeout: timeout, remediations: remediations)
+    }
+    let without = baseline.flatMap { score(of: $0, remediations: 0) }
+    guard let utility = score(of: requests, remediations: costly) else { return [] }
     let figures = [Figures(.utility, [utility])]
-    guard canRepeat, scoring.needsBaseline(in: run.scenario),
-      let baseline = try baseline(while: shouldContinue)?.requests,
-      let without = scoring.utility.value(of: baseline, timeout: workload.timeout)
-    else { return figures }
+    guard let baseline, let without else { return figures }
+    // The user has chosen written faults, fair or not.
+    let (own, other) =
+      run.requiredFaults == .all ? (requests, baseline) : (comparable(requests), comparable(baseline))
     // Requests cannot be paired if their times depend on earlier responses.
-    let isPaired = zip(requests, baseline).allSatisfy { $0.at == $1.at }
+    let isPaired = zip(own, other).allSatisfy { $0.at == $1.at }
     func losses(of one: [ClientRequest], against other: [ClientRequest]) -> [Double] {
       [Double(isPaired ? one.failures(notIn: other) : Self.shortfall(of: one, against: other))]
     }
     return figures + [
-      Figures(.harm, losses(of: requests, against: baseline)),
-      Figures(.benefit, losses(of: baseline, against: requests)),
+      Figures(.harm, losses(of: own, against: other)), Figures(.benefit, losses(of: other, against: own)),
       Figures(.utilityLost, [max(without - utility, 0)]),
     ]
+  }
+
+  /// Checks `no_harm`.
+  var harm: CheckResult {
+    guard let baseline else {
+      return .inconclusive("not checked: there is no run without the loop to compare with")
+    }
+    if let (start, sentence) = ServiceLoss(comparable(requests), against: comparable(baseline)).harm,
+      let cause = actions.last(where: { $0.atNS < (start + Self.interval).nanoseconds }) ?? actions.first
+    {
+      let action = "`\(cause.remediation)` of \(cause.subject) at \(HumanFormat.moment(cause.atNS))"
+      return .violated("\(sentence), after the \(action)", clues: [.name(cause.remediation)])
+    }
+    let evidence = Evidence(.operations, at: requests.filter { $0.outcome == .served }.map(\.at))
+    guard let unfairFault else {
+      return .held(
+        actions.isEmpty ? "the loop changed nothing" : "the clients fared no worse than without the loop", evidence)
+    }
+    let reason =
+      "the fault at \(HumanFormat.moment(unfairFault.from.nanoseconds)) hit other roles than without the loop"
+    guard run.requiredFaults == .all, let (_, sentence) = ServiceLoss(requests, against: baseline).harm else {
+      return .held("the clients fared no worse than without the loop, until \(reason)", evidence)
+    }
+    return .inconclusive("\(sentence), but \(reason)")
   }
 
   /// Counts the successes that a run lacks, in the intervals in which it had failures.
@@ -52,44 +156,37 @@ struct ServiceComparison {
     return failing.reduce(0) { $0 + max(missing[$1] ?? 0, 0) }
   }
 
-  /// Returns the operations of a run without remediation; nil if that run ended early.
-  private func baseline(while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> ClientMeasures? {
-    guard record?.incidents.contains(where: { !$0.actions.isEmpty }) == true,
-      let scenario = run.scenario.withoutRemediations
-    else { return clients }
-    let visitor = BaselineVisitor(
-      end: .zero + clients.scenario.duration, budget: run.budget, shouldContinue: shouldContinue)
-    guard let (stop, recording) = scenario.simulate(seed: run.seed, digests: false, for: visitor) else {
-      throw Interrupted()
-    }
-    return stop == .reached
-      ? ClientMeasures(scenario: clients.scenario, recording: recording, end: visitor.end) : nil
-  }
-
   private struct BaselineVisitor: SimulationVisitor {
     let end: Instant
     let budget: UInt64
     let shouldContinue: () -> Bool
 
-    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> (StopReason, Recording)?
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> (StopReason, Recording, GroupRecord?)?
     where J.Watched == P {
       guard let stop = simulation.run(until: end, budget: budget, while: shouldContinue) else { return nil }
-      return (stop, simulation.recording())
+      return (stop, simulation.recording(), simulation.checker.group)
     }
   }
 }
 
 extension ClientMeasures {
-  /// The operations in the order of their invocation, without those that the end of the run could have cut short.
+  /// The operations in the order of their invocation.
   fileprivate var requests: [ClientRequest] {
-    let last = min(end, .zero + scenario.duration) - (scenario.workload?.timeout ?? .zero)
-    let ordered = operations.filter { $0.invoked < last }.sorted { $0.position < $1.position }
+    let ordered = operations.filter { $0.invoked < .zero + scenario.duration }.sorted { $0.position < $1.position }
     return ordered.enumerated().map { number, operation in
       let client = NodeID(UInt32(operation.client))
       var request = ClientRequest(number: number, at: operation.invoked, home: client, node: client)
-      request.outcome = operation.isServed ? .served : .failed
+      if operation.outcome != nil { request.outcome = operation.isServed ? .served : .failed }
       request.time = operation.ended - operation.invoked
       return request
     }
+  }
+}
+
+extension FaultRecord.Occurrence {
+  /// The sets of hosts that the fault treats alike.
+  fileprivate var sides: [[NodeID]] {
+    if case .groups(let groups)? = (action?.fault as? Partition)?.shape { return groups }
+    return [hosts] + (action?.sides ?? [])
   }
 }

@@ -19,7 +19,7 @@ struct ServerHealingSettings: Hashable, Sendable {
 
   /// The sensors that the loop computes from the membership and from other sensors.
   private static let derived: [FaultlineControlLoop.Metric] = [
-    .silence, .lag, .slowness, .isolation, .restarts, .missingVoters, .quorumLoss,
+    .silence, .lag, .slowness, .isolation, .restarts, .missingVoters, .speedup, .regression, .unserved,
   ]
   private static let actionNames = [
     "transfer_leadership", "add_learner", "promote", "remove", "restart", "rebuild", "renew_identity",

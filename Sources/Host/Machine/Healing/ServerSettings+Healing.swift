@@ -41,7 +41,7 @@ extension ServerSettings: PolicySettings {
     guard var healing, let membership else { return nil }
     healing.healer.loop.remediations.formIntersection(healing.mappedRemediations)
     healing.healer = healing.healer.prepared(
-      size: initialMembers.count, nodes: nodes, zones: scenario.cluster.zones.map { ($0.name, $0.hosts) })
+      size: initialMembers.count, nodes: nodes, domains: scenario.cluster.failureDomains)
     return HealingRun(healing, membership, candidates: candidates)
   }
 

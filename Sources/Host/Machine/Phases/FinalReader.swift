@@ -60,6 +60,7 @@ final class FinalReader {
   private var inFlight: Probe?
   /// The failures of the first request in the queue.
   private var failures = 0
+  private var firstFailureAt = Instant.zero
   private var retryAt = Instant.zero
   /// Whether a request failed until the deadline, or the replicas did not converge.
   private(set) var hasGivenUp = false
@@ -180,7 +181,9 @@ final class FinalReader {
       return
     }
     failures += 1
-    retryAt = schedule.nextAttempt(after: now)
+    if failures == 1 { firstFailureAt = now }
+    // The pauses grow only while this request fails, or else tolerated errors would use up the deadline.
+    retryAt = schedule.continued(at: firstFailureAt).nextAttempt(after: now)
     guard failures >= Self.minAttempts, hasGivenUp || !ledger.report.failures.isEmpty || schedule.isOver(at: now)
     else { return }
     hasGivenUp = true

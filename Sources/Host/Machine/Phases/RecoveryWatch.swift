@@ -62,9 +62,6 @@ final class RecoveryWatch {
   private var hasOperations: Bool { scenario.workload.map { !$0.isSuite } ?? false }
   private var runsTests: Bool { scenario.workload?.operations.base is TestRuns }
 
-  /// The time limit of `eventually` begins when the workload stops.
-  private var delaysCommands: Bool { scenario.workload != nil && !scenario.eventualChecks.isEmpty }
-
   /// The recovery of the parts of the system that must serve.
   var recovery: Recovery {
     let nodes = context.nodes.filter { !hosts[0].lifecycle.isExcused($0) && !hosts[$0].history.hasFinished }
@@ -107,12 +104,6 @@ final class RecoveryWatch {
   private func setWaiting(_ isWaiting: Bool, _ simulation: inout MachineSimulation) {
     guard hasOperations, throttledAt == nil else { return }
     simulation.throttleWorkload(pause: isWaiting ? Self.waitingPause : nil)
-    // A client that paces itself can only be frozen, which would be a fault.
-    for client in isWaiting ? clients : [] {
-      guard let role = client.role as? ReportingClient else { continue }
-      role.stop()
-      simulation.wake(client.index)
-    }
   }
 
   // MARK: The decision
@@ -139,7 +130,7 @@ final class RecoveryWatch {
     let windowTime = now - (recovery.lastError?.invoked ?? context.healedAt)
     let isLongEnough = windowTime >= recovery.minWindowTime || recovery.window.isEmpty || runsTests
     if hasEnded || gaps?.isEmpty == true && isLongEnough {
-      let needsWatch = start > .zero && !hasEnded && !runsTests && throttledAt == nil && !delaysCommands
+      let needsWatch = start > .zero && !hasEnded && !runsTests && throttledAt == nil
       if needsWatch, continuesWatch(&simulation) { return false }
       reportThrottling(recovery)
       return true

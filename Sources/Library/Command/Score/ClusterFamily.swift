@@ -1,5 +1,8 @@
-/// A random self-healing Raft cluster and its load, before a `ClusterFamily` adds faults.
+/// A random self-healing Raft cluster like that of scenarios/healing/like-etcd.yaml, and its load, before a `ClusterFamily` adds faults.
 struct ClusterDraft {
+  /// The result of scripts/tune_thresholds.py on the training set. Otherwise a loop would win by firing sooner.
+  private static let tunedThresholds = "{silence: 4s, foreign_cpu: 0.5}"
+
   var dice: Dice
   /// The initial voters in random order. The first is the leader.
   let voters: [Int]
@@ -27,9 +30,12 @@ struct ClusterDraft {
         raft:
           voters: \(nodeList(voters))
           initial_state: {leader: n\(voters[0])}
+          election_timeout: 1s..2s
+          heartbeat: 100ms
+          blocking_sync: true
           snapshots: {entries: 200, keep: 50}
           work: \(dice.roll(1_000...2_500))us
-          healing: {interval: \(dice.pick(["500ms", "1s"])), thresholds: {silence: \(dice.roll(6...15))s, lag: 10s}}
+          healing: {interval: \(dice.pick(["500ms", "1s"])), thresholds: \(Self.tunedThresholds)}
       network: {latency: 1ms..\(dice.roll(2...6))ms}
       workload: {clients: \(dice.roll(3...8)), rate: \(dice.roll(30...90))/s}
       measures: {utility: {slow_after: 80ms}}

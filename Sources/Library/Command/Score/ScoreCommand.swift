@@ -14,8 +14,9 @@ struct ScoreCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "score", abstract: "Score healing policies in a suite of scenarios.",
     discussion: """
-      Generates one scenario of each family for each seed, runs every policy in it, and ranks the policies. A score \
-      of 0 is as good as the best fixed configuration, and 100 is as good as an oracle that knows the faults. \
+      Generates one scenario of each family for each seed, runs every policy in it, and ranks the policies. In a mesh, a \
+      score of 0 is as good as the best fixed configuration, and 100 is as good as an oracle that knows the faults. In \
+      a cluster, the policies are compared with 'guarded', whose thresholds were tuned on the training set. \
       Without --policy and --command, all included policies are scored. Without --policy, programs are compared \
       with 'guarded'. The defaults give a quick score on the training set; for a publication, use \
       --suite test --seeds 1..8.
@@ -55,7 +56,7 @@ struct ScoreCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Use the seeds from A to B; by default 1..2, or 1..8 with scenario files.", valueName: "A..B"))
+      "Use the seeds from A to B; by default 1..2 for meshes, and otherwise 1..8.", valueName: "A..B"))
   var seeds: SeedRange?
 
   @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
@@ -78,8 +79,8 @@ struct ScoreCommand: ParsableCommand {
   @Flag(help: "Print only errors, without progress or the results table.")
   var quiet = false
 
-  private static let quickSeeds: ClosedRange<UInt64> = 1...2
-  private static let fileSeeds: ClosedRange<UInt64> = 1...8
+  private static let meshSeeds: ClosedRange<UInt64> = 1...2
+  private static let otherSeeds: ClosedRange<UInt64> = 1...8
   private static let sandboxHint =
     "Without --no-sandbox, the program has no network, can write only to $TMPDIR, and cannot read the scenarios.\n"
 
@@ -111,7 +112,7 @@ struct ScoreCommand: ParsableCommand {
   }
 
   func run() throws {
-    let seeds = seeds?.seeds ?? (paths.isEmpty ? Self.quickSeeds : Self.fileSeeds)
+    let seeds = seeds?.seeds ?? (paths.isEmpty && suite.system != .cluster ? Self.meshSeeds : Self.otherSeeds)
     let (title, inputs) = try scenarios(seeds)
     guard !generate else {
       if !quiet { Terminal.log("Wrote \(inputs.count) scenarios of \(title) to \(out)/scenarios.\n") }

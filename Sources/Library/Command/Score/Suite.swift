@@ -19,7 +19,7 @@ struct Suite {
   }
 
   /// Scores are comparable only within one version. It must change whenever a generated scenario does.
-  static let version = 2
+  var version: Int { system == .mesh ? 2 : 3 }
   /// The length of every scenario, in seconds.
   static let seconds = 90
   /// The beginning of every generated file.
@@ -40,7 +40,7 @@ struct Suite {
   /// A description for the report, such as `suite 1, mesh, train set`.
   var title: String {
     let own = (topologies.isEmpty ? [] : ["custom topologies"]) + (traces.isEmpty ? [] : ["custom traces"])
-    return (["suite \(Self.version)", system.rawValue, "\(part) set"] + own).joined(separator: ", ")
+    return (["suite \(version)", system.rawValue, "\(part) set"] + own).joined(separator: ", ")
   }
 
   func scenarios(seed: UInt64) -> [Scenario] {

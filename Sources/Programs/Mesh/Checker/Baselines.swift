@@ -42,13 +42,19 @@ package struct Baselines {
 }
 
 extension MeshSettings {
+  package var withoutRemediations: MeshSettings? {
+    guard healing != nil else { return nil }
+    var mesh = self
+    mesh.healing?.loop.policy = .none
+    mesh.healing?.command = nil
+    return mesh
+  }
+
   /// Runs the scenario with these settings and the `none` policy. Returns nil if `shouldContinue` canceled the run.
   func recordingWithoutRemediations(_ scenario: Scenario, seed: UInt64, while shouldContinue: () -> Bool)
     -> Recording?
   {
-    var mesh = self
-    mesh.healing?.loop.policy = .none
-    mesh.healing?.command = nil
+    let mesh = withoutRemediations ?? self
     var scenario = scenario
     scenario.cluster.program = Scenario.ProgramChoice(mesh)
     var simulation = mesh.simulation(of: scenario, seed: seed, digests: false)

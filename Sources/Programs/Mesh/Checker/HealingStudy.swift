@@ -232,29 +232,8 @@ extension HealingStudy {
     return { (isNeeded || hosts.contains($0.home)) && !hosts.contains($0.node) }
   }
 
-  /// The effect of remediation on client requests, or nil if there is no baseline run to compare with. `harm`
-  /// counts the requests that fail only with remediation, and `benefit` counts the requests that fail only without
-  /// it.
-  var changes: (harm: Int, benefit: Int)? {
-    guard let baseline = baselines.withoutRemediations else { return nil }
-    return (requests.failures(notIn: baseline), baseline.failures(notIn: requests))
-  }
-
   /// A description of how remediation made the service worse, or nil if it did not.
-  ///
-  /// Once the two compared runs diverge, random packet loss causes different requests to fail in each. To count as
-  /// harm, the net increase in failures must therefore exceed both three standard deviations (McNemar's test) and
-  /// 0.5 % of the requests affected by the faults.
-  var harm: String? {
-    guard let (harm, benefit) = changes, Double(harm - benefit) > 3 * Double(harm + benefit).squareRoot() else {
-      return nil
-    }
-    let isAffected = affects(injections.flatMap(\.hosts))
-    guard (harm - benefit) * 200 > requests.count(where: isAffected) else { return nil }
-    return "remediation made things worse: \(HumanFormat.count(UInt64(harm), "request")) of "
-      + "\(HumanFormat.count(UInt64(requests.count))) failed only with remediation, which saved "
-      + HumanFormat.count(UInt64(benefit))
-  }
+  var harm: String? { baselines.withoutRemediations.flatMap { ServiceLoss(requests, against: $0).harm?.sentence } }
 
   /// Returns the client-side measures, such as response time, utility, harm and benefit.
   ///
@@ -273,11 +252,12 @@ extension HealingStudy {
     guard mesh.healing != nil else { return figures }
     figures.append(Figures(.degradedAnswers, [Double(requests.count { $0.outcome == .degraded })]))
     figures.append(Figures(.spareTime, [Double(spareTime.count)]))
-    guard let (harm, benefit) = changes,
-      let without = mesh.scoring.utility.value(of: baselines.withoutRemediations ?? [], timeout: mesh.timeout)
+    guard let baseline = baselines.withoutRemediations,
+      let without = mesh.scoring.utility.value(of: baseline, timeout: mesh.timeout)
     else { return figures }
     return figures + [
-      Figures(.harm, [Double(harm)]), Figures(.benefit, [Double(benefit)]),
+      Figures(.harm, [Double(requests.failures(notIn: baseline))]),
+      Figures(.benefit, [Double(baseline.failures(notIn: requests))]),
       Figures(.utilityLost, [max(without - utility, 0)]),
     ]
   }

@@ -8,38 +8,39 @@ import FaultlineRaft
 package struct MemberReport: WireValue, Hashable {
   /// The sensors that a server reports, in wire order.
   static let metrics: [Metric] = [
-    .roundTrip, .unreachablePeers, .syncTime, .dataLoss, .foreignCPU, .identityAge, .revoked,
+    .roundTrip, .unreachablePeers, .syncTime, .dataLoss, .foreignCPU, .identityAge, .revoked, .callers,
+    .callerRoundTrip, .callerLatency, .failingCallers,
   ]
 
   var incarnation: UInt32 = 0
   /// Increases with each report, which shows other members that the server is alive.
   var sequence: UInt32 = 0
   /// The values of `metrics`, in millionths of their units.
-  private var values = SIMD8<UInt32>.zero
+  private var values = SIMD16<UInt32>.zero
 
   subscript(metric: Metric) -> Double {
     get { Double(values[Self.metrics.firstIndex(of: metric)!]) / 1e6 }
     set { values[Self.metrics.firstIndex(of: metric)!] = UInt32(clamping: metric.sample(newValue)) }
   }
 
-  package var wireSize: Int { 8 + 4 * values.scalarCount }
+  package var wireSize: Int { 8 + 4 * Self.metrics.count }
 
   package func encode(into writer: inout WireWriter) {
     writer.write(incarnation)
     writer.write(sequence)
-    for index in values.indices { writer.write(values[index]) }
+    for index in Self.metrics.indices { writer.write(values[index]) }
   }
 
   package static func decode(from reader: inout WireReader) throws(WireError) -> MemberReport {
     var report = MemberReport()
     report.incarnation = try reader.word32()
     report.sequence = try reader.word32()
-    for index in report.values.indices { report.values[index] = try reader.word32() }
+    for index in metrics.indices { report.values[index] = try reader.word32() }
     return report
   }
 
   package func fold(into digest: inout Digest) {
-    let mixed = values.indices.reduce(UInt64(0)) { ($0 ^ UInt64(values[$1])) &* MixingConstant.a }
+    let mixed = Self.metrics.indices.reduce(UInt64(0)) { ($0 ^ UInt64(values[$1])) &* MixingConstant.a }
     digest.fold(UInt64(incarnation) << 32 | UInt64(sequence), mixed)
   }
 }
@@ -62,6 +63,8 @@ public struct HealingMessage: Sendable {
     case readmit(term: Term, incarnation: UInt64)
     /// The receiver must ask its identity agent for a new certificate.
     case renewIdentity
+    /// The receiver responds with a `probeReply`.
+    case clientReport(sentAt: Instant, ClientReport)
     case listVoters
     /// The voters at the sender's commit index. Sent to clients, and to a server that has missed its own removal.
     case voters([NodeID], commit: LogIndex)
@@ -69,8 +72,11 @@ public struct HealingMessage: Sendable {
 
   private enum Tag: UInt8 {
     case probe, probeReply, experienceState, experienceDelta, experienceMerged, writeFailed, readmit, listVoters,
-      voters, renewIdentity
+      voters, renewIdentity, clientReport
   }
+
+  /// The longest time that is decoded, in nanoseconds. Sums of such times do not overflow.
+  private static let maxTime: UInt64 = 1 << 60
 
   package let content: Content
 
@@ -85,6 +91,7 @@ public struct HealingMessage: Sendable {
     case .writeFailed: .writeFailed
     case .readmit: .readmit
     case .renewIdentity: .renewIdentity
+    case .clientReport: .clientReport
     case .listVoters: .listVoters
     case .voters: .voters
     }
@@ -99,6 +106,7 @@ public struct HealingMessage: Sendable {
     case .writeFailed: "write failed"
     case .readmit(let term, _): "readmitted in term \(term)"
     case .renewIdentity: "renew identity"
+    case .clientReport(_, let report): report.isFailing ? "client report: failing" : "client report"
     case .listVoters: "list voters"
     case .voters(let voters, _): "voters " + voters.map(\.name).joined(separator: ", ")
     }
@@ -110,6 +118,7 @@ public struct HealingMessage: Sendable {
     case .experience(let parcel): 1 + parcel.wireSize
     case .experienceMerged, .readmit: 1 + 16
     case .writeFailed, .listVoters, .renewIdentity: 1
+    case .clientReport(_, let report): 1 + 4 * 8 + 13 + 8 * report.failures.entries.count
     case .voters(let voters, _): 1 + 12 + 4 * voters.count
     }
   }
@@ -128,6 +137,10 @@ public struct HealingMessage: Sendable {
     case .readmit(let term, let incarnation):
       writer.write(term)
       writer.write(incarnation)
+    case .clientReport(let sentAt, let report):
+      writer.write(UInt64(bitPattern: sentAt.nanoseconds))
+      report.failures.encode(into: &writer)
+      for time in [report.latency, report.outage, report.roundTrip] { writer.write(UInt64(bitPattern: time.count)) }
     case .writeFailed, .listVoters, .renewIdentity: break
     case .voters(let voters, let commit):
       writer.write(UInt32(voters.count))
@@ -150,6 +163,12 @@ public struct HealingMessage: Sendable {
     case .writeFailed: content = .writeFailed
     case .readmit: content = .readmit(term: try reader.word64(), incarnation: try reader.word64())
     case .renewIdentity: content = .renewIdentity
+    case .clientReport:
+      func time() throws(WireError) -> Nanoseconds { Nanoseconds(Int64(min(try reader.word64(), Self.maxTime))) }
+      let sentAt = Instant(nanoseconds: Int64(bitPattern: try reader.word64()))
+      let failures = try FailureReport(from: &reader)
+      let report = try ClientReport(failures: failures, latency: time(), outage: time(), roundTrip: time())
+      content = .clientReport(sentAt: sentAt, report)
     case .listVoters: content = .listVoters
     case .voters:
       var voters: [NodeID] = []

@@ -38,6 +38,7 @@ package struct KVHealing: Sendable {
   var tracer = HealerTracer()
   private var syncTracer = ExperienceTracer()
   private var probes: MemberProbes
+  private var clients = ClientReports()
   private var identities = MemberIdentities()
   private var rebuild: Rebuild?
   private var restart: Restart?
@@ -82,6 +83,7 @@ package struct KVHealing: Sendable {
     guard isMember(raft) else {
       isCycling = false
       probes.own[.syncTime] = 0
+      measureClients(raft)
       tracer.forgetDecision(&effects.telemetry)
       syncTracer.keep(only: [], &effects.telemetry)
       return healer.withdraw(at: now)
@@ -91,13 +93,15 @@ package struct KVHealing: Sendable {
     probes.own[.syncTime] = syncTime.seconds
     probes.forgetWriteErrors(ofSparesQuietSince: now - healer.settings.value.probation)
     probes.beginCycle(raft.configuration, identities, at: now)
+    measureClients(raft)
     measure(raft, &effects)
     continueRebuild(raft, at: now, &effects)
     continueRestart(at: now)
-    let view = raft.view(nodes: nodes, spares: probes.spares) { identities.completing(probes.member($0, $1)) }
+    var view = raft.view(nodes: nodes, spares: probes.spares) { identities.completing(probes.member($0, $1)) }
+    view.reportedOutage = clients.outage
     healer.cycle(view, decides: raft.decides, at: now) { context.choose(.healing, slot: 2, below: $0) }
 
-    probes.chooseSpares(raft.role == .leader ? healer.view : nil, nodesByZone: healer.settings.value.nodesByZone)
+    probes.chooseSpares(raft.role == .leader ? healer.view : nil, in: healer.settings.value.nodesByDomain)
     let probe = KVMessage(.probe(sentAt: now, probes.observations))
     for node in peers(raft) + probes.spares {
       probes.sentProbe(to: node)
@@ -107,6 +111,13 @@ package struct KVHealing: Sendable {
     maintainIdentities(raft, at: now, &effects)
     tracer.observed(healer.view, &effects.telemetry)
     effects.append(.setTimer(Self.timer, after: healer.settings.value.interval))
+  }
+
+  private mutating func measureClients(_ raft: Raft) {
+    // Clients report only to voters.
+    if role(raft) != .voter { clients = ClientReports() }
+    let elsewhere = healer.view.voters.filter { $0.node != raft.id }.map { $0[.callers] }.max() ?? 0
+    clients.measure(into: &probes.own, elsewhere: Int(elsewhere), isLeader: raft.role == .leader)
   }
 
   private func peers(_ raft: Raft) -> [NodeID] { raft.members.filter { $0 != raft.id && $0.index < nodes } }
@@ -155,6 +166,10 @@ package struct KVHealing: Sendable {
   ) {
     let now = context.monotonic
     if case .listVoters = message.content, isMember(raft) { sendVoters(raft, to: sender, &effects) }
+    if case .clientReport(let sentAt, let report) = message.content, role(raft) == .voter {
+      clients.record(report, from: sender.host)
+      effects.send(KVMessage(.probeReply(sentAt: sentAt, Observations())), to: sender)
+    }
     guard sender.host.index < nodes else { return }
     identities.accepted(sender.host)
     switch message.content {
@@ -184,7 +199,7 @@ package struct KVHealing: Sendable {
     case .readmit(let term, let incarnation):
       raft.readmit(by: sender.host, term: term, incarnation: incarnation, &actions)
     case .voters(_, let commit): removedAt = max(removedAt, commit)
-    case .listVoters: break
+    case .listVoters, .clientReport: break
     }
   }
 
@@ -320,7 +335,7 @@ package struct KVHealing: Sendable {
       sendVoters(raft, to: Endpoint(peer), &effects)
     }
     // No leader can decide for a server that is locked out, and a renewal cannot harm the cluster.
-    guard raft.leader == nil, let incident = healer.loop.incidents.first(where: { $0.cause == .quorumLost })
+    guard raft.leader == nil, let incident = healer.loop.incidents.first(where: { $0.cause == .serviceDown })
     else { return }
     let settings = healer.settings.value.loop
     guard settings.policy != .none, settings.remediations.contains(.renewIdentity),

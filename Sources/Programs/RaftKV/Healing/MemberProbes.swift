@@ -8,8 +8,8 @@ import FaultlineRaft
 struct MemberProbes: Sendable {
   /// The number of unanswered probes after which a peer counts as unreachable.
   private static let toleratedMisses = 2
-  /// The number of healthy spares that the leader watches in each zone.
-  private static let sparesPerZone = 2
+  /// The number of healthy spares that the leader watches in each failure domain.
+  private static let sparesPerDomain = 2
 
   private struct Peer: Sendable {
     /// The number of probes since the last reply.
@@ -99,18 +99,20 @@ struct MemberProbes: Sendable {
     member.incarnation = UInt64(report.incarnation)
     guard member.isAlive || member.isReachable else { return member }
     for metric in MemberReport.metrics { member[metric] = report[metric] }
+    // A spare probes nobody.
+    if role == .spare { member[.roundTrip] = peer.roundTrip }
     return member
   }
 
-  /// Chooses the spares to probe: in each zone, the first ones that are not known to be unhealthy, and all before them.
+  /// Chooses the spares to probe: in each failure domain, the first ones that are not known to be unhealthy, and all before them.
   /// A large pool of spares therefore causes no traffic.
   ///
   /// - Parameter view: the view of this cycle; nil to probe no spares.
-  mutating func chooseSpares(_ view: ClusterView?, nodesByZone: [[NodeID]]) {
+  mutating func chooseSpares(_ view: ClusterView?, in domains: [HostGroup]) {
     let before = exchange(&spares, with: [])
-    for zone in view == nil ? [] : nodesByZone {
-      var wanted = Self.sparesPerZone
-      for node in zone {
+    for domain in view == nil ? [] : domains {
+      var wanted = Self.sparesPerDomain
+      for node in domain.hosts {
         let member = view?[node]
         guard node != id, member?.role ?? .spare == .spare else { continue }
         spares.append(node)

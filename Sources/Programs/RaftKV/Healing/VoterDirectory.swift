@@ -8,7 +8,7 @@ struct VoterDirectory: Sendable {
   private static let searchWidth = 4
 
   private let servers: Int
-  private var voters: [NodeID]
+  private(set) var voters: [NodeID]
   private var commit: LogIndex = 0
   private var refreshAt = Instant(nanoseconds: .min)
   private var isWaiting = false

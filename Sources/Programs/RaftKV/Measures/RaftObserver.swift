@@ -142,10 +142,6 @@ extension RaftObserver: ProgramChecker {
   package var spreads: [Spread] { checker.safety.spreads }
   package static var spreadTerms: SpreadTerms { SpreadTerms(item: "change", lost: .lostWrites) }
 
-  package static func stall(in simulation: Simulation<RaftKV, RaftObserver>, _ scenario: Scenario) -> Stall? {
-    RaftStall(simulation, scenario).stall
-  }
-
   /// Always returns true: committed entries are durable on a majority, so every live node must receive them.
   package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool { true }
 

@@ -101,6 +101,10 @@ extension RaftSettings {
     Key("healing", isOn: \.heals, within: healingKeys).written { $0.heals }.otherwise("`off`")
       .page("reference/cluster-healing.md")
     Key(
+      "blocking_sync", \.blocksOnSync, .flag,
+      "Whether a server sends no Raft messages or responses while it syncs, like etcd."
+    ).written { $0.blocksOnSync }
+    Key(
       "work", \.requestWork, .duration(.zero ... .seconds(60)),
       "The CPU time that a server needs for each client request."
     ).otherwise("`100us` with a `load` fault, otherwise none")

@@ -52,6 +52,7 @@ package struct RaftSettings: Hashable, Sendable {
   package var scoring = ServiceScoring()
   /// The CPU time of each client request; nil for the default.
   package var requestWork: Nanoseconds?
+  package var blocksOnSync = false
   package var begin = Begin()
   package var election = ElectionMeasure()
 
@@ -104,7 +105,6 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
     // Such a server would keep its own policy in every run.
     guard !allOverrides.contains(where: \.setsHealingPolicy) else { return nil }
     var references = ScoreReferences(policyKey: "cluster.raft.healing.policy", included: Policy.included)
-    // The safeguards make almost any choice from the playbook work, so following it must not earn points.
     references.fixed = [.guarded]
     return references
   }
@@ -239,6 +239,7 @@ extension RaftSettings {
       if let index = healing?.command.flatMap(commands.firstIndex) { healing?.loop.policy = policies[index] }
       settings.healing = healing.map(Boxed.init)
       settings.externalPolicies = policies
+      settings.blocksOnSync = raft.blocksOnSync
       settings.requestWork = raft.requestWork ?? (hasLoad ? Self.workUnderLoad : .zero)
       return settings
     }
@@ -286,8 +287,7 @@ extension RaftSettings {
 
   private func preparedHealing(for cluster: Scenario.Cluster) -> ClusterHealingSettings? {
     healing?.prepared(
-      size: voters?.count ?? cluster.nodes.count, nodes: cluster.nodes,
-      zones: cluster.zones.map { ($0.name, $0.hosts) })
+      size: voters?.count ?? cluster.nodes.count, nodes: cluster.nodes, domains: cluster.failureDomains)
   }
 
   package func checker(_ scenario: Scenario, seed: UInt64) -> RaftObserver {

@@ -32,7 +32,7 @@ struct Query {
   func voters(by labels: String) -> String { "sum by (\(labels)) (\(series(.raftIsVoter)))" }
 
   /// Returns an expression that is 0 if a self-healing cluster has had no leader for longer than an election takes.
-  /// A loop's own `quorum_lost` alert would not do, because a partitioned minority raises it too.
+  /// A loop's own `service_down` alert would not do, because a partitioned minority raises it too.
   func quorum(by labels: String) -> String { "max by (\(labels)) (max_over_time(\(series(.raftIsLeader))[3s]))" }
 
   /// Returns an expression for the fraction of completed operations that did not succeed.

@@ -45,17 +45,6 @@ package struct ProgramTraits: Equatable, Sendable {
   }
 }
 
-/// A zone or a rack, with its nodes sorted by ID.
-package struct HostGroup: Hashable, Sendable {
-  package var name: String
-  package var hosts: [NodeID]
-
-  package init(name: String, hosts: [NodeID]) {
-    self.name = name
-    self.hosts = hosts
-  }
-}
-
 /// The hosts that a scenario can reference: nodes, then clients, then auxiliary services.
 package struct Hosts: Equatable, Sendable {
   package let nodes: [String]

@@ -73,17 +73,8 @@ package enum DomainChoice: Hashable, Sendable {
   case ofTagged(String)
 }
 
-/// The nodes in each zone and each rack. A node does not have to belong to a zone or rack.
-@usableFromInline package struct FailureDomains: Hashable, Sendable {
-  package var zones: [[NodeID]]
-  package var racks: [[NodeID]]
-
-  package init(zones: [[NodeID]] = [], racks: [[NodeID]] = []) {
-    self.zones = zones
-    self.racks = racks
-  }
-
-  package subscript(domain: FailureDomain) -> [[NodeID]] { domain == .zone ? zones : racks }
+extension FailureDomains {
+  package subscript(domain: FailureDomain) -> [[NodeID]] { (domain == .zone ? zones : racks).map(\.hosts) }
 }
 
 // MARK: - Scenarios

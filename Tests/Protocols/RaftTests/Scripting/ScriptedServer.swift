@@ -89,7 +89,7 @@ struct ScriptedServer: Sendable {
     while applied.last < index {
       applied.last += 1
       let entry = raft.log[applied.last]
-      if !entry.isNoop, !entry.isConfiguration {
+      if entry.count > 0, !entry.isConfiguration {
         applied.texts.append(String(decoding: entry.command, as: UTF8.self))
       }
     }

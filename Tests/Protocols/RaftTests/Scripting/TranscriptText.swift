@@ -20,7 +20,7 @@ enum TranscriptText {
 
   static func text(_ entry: Entry) -> String {
     if let configuration = entry.configuration { return self.configuration(configuration) }
-    return entry.isNoop ? "noop" : "\"" + String(decoding: entry.command, as: UTF8.self) + "\""
+    return entry.count == 0 ? "noop" : "\"" + String(decoding: entry.command, as: UTF8.self) + "\""
   }
 
   /// Formats a configuration as `{n1 n2 n3}`, or as `{n1 n2 n3 and n1 n2 n4}` if it is joint. Learners follow a

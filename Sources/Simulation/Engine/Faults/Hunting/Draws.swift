@@ -5,14 +5,12 @@ package final class Draws {
   private static let purpose = Purpose(900, "hunt")
   private let choices: Choices
   private let stream: UInt64
-  private let odds: Odds
   private var count: UInt64 = 0
 
   /// Creates the sequence with the number `stream`. Different streams of one seed are independent.
-  package init(seed: UInt64, stream: UInt64, odds: Odds = Odds()) {
+  package init(seed: UInt64, stream: UInt64) {
     choices = Choices(seed: seed)
     self.stream = stream
-    self.odds = odds
   }
 
   package func word() -> UInt64 {
@@ -21,7 +19,7 @@ package final class Draws {
   }
 
   package func below(_ bound: Int) -> Int { Int(word().multipliedFullWidth(by: UInt64(bound)).high) }
-  package func happens(_ chance: Chance) -> Bool { happens(withProbability: odds[chance]) }
+  package func happens(_ chance: Chance) -> Bool { happens(withProbability: chance.probability) }
   package func happens(withProbability probability: Double) -> Bool { fraction() < probability }
   private func fraction() -> Double { Double(word() >> 11) / Double(1 << 53) }
   package func one<Element>(of elements: [Element]) -> Element { elements[below(elements.count)] }

@@ -2,6 +2,7 @@ import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftChecking
+import FaultlineRaftKVProgram
 import FaultlineScenarios
 
 /// Runs a scenario to measure a single election. The run ends as soon as the election is decided. This saves time

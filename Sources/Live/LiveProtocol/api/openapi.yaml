@@ -1,1 +1,0 @@
-../../Live/Node/openapi.yaml
