@@ -63,7 +63,8 @@ def all_hunts():
         yield Hunt(bug.scenario, [], {f"services/{bug.name}": Bug(bug.name, "", bug.symptom)})
     boards = [("mutants", mutants.PATCHES / "hunt.yaml", mutants.RAFT)]
     boards += [
-        (path.stem, path, mutants.HEALING) for path in sorted(scenarios.ROOT.glob("Tests/Scenarios/healing/hunt-*.yaml"))
+        (path.stem, path, mutants.HEALING)
+        for path in sorted(scenarios.ROOT.glob("Tests/Scenarios/healing/hunt-*.yaml"))
     ]
     for board, scenario, planted in boards:
         for name in (mutant.id for mutant in planted):

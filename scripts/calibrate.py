@@ -16,7 +16,12 @@ import sys
 
 HEALING = pathlib.Path(__file__).resolve().parents[1] / "scenarios/healing"
 ETCD, MODEL = HEALING / "etcd/cluster.yaml", HEALING / "like-etcd.yaml"
-SETTINGS = ["duration=10s", "heal_at=10s", "workload={type: register, clients: 3, think: 100ms, keys: 16}", "expect=[safety]"]
+SETTINGS = [
+    "duration=10s",
+    "heal_at=10s",
+    "workload={type: register, clients: 3, think: 100ms, keys: 16}",
+    "expect=[safety]",
+]
 # The faults that both systems support. NODE stands for `leader` or `follower`.
 FAULTS = {
     "crash": "for: 8s, crash: NODE",
@@ -51,14 +56,27 @@ def measure(program, scenario, row, seeds):
     settings = [*SETTINGS, "faults=[{at: 1s, " + FAULTS[fault].replace("NODE", node) + "}]"]
     if scenario == ETCD:
         settings += ["cluster.server.on_exit=restart", "settle.skip=[service-recovers, no-crash-loop]"]
-    command = [program, "run", scenario, "--seeds", f"1..{seeds}", "--format", "json", "--quiet", "--artifacts", "none"]
+    command = [
+        program,
+        "run",
+        scenario,
+        "--seeds",
+        f"1..{seeds}",
+        "--format",
+        "json",
+        "--quiet",
+        "--artifacts",
+        "none",
+    ]
     done = subprocess.run(command + [f"--set={each}" for each in settings], capture_output=True, text=True)
     runs = [json.loads(line)["measures"] for line in done.stdout.splitlines()]
     if done.returncode not in (0, 2) or len(runs) != seeds:
         sys.exit(f"{scenario.name} failed with {fault} on the {node} (exit code {done.returncode}):\n{done.stderr}")
     return (
         statistics.median(run["availability"]["mean"] for run in runs),
-        statistics.median(max(MIN_OUTAGE_MS, (run.get("unavailability") or {}).get("max", 0) / 1e6) for run in runs),
+        statistics.median(
+            max(MIN_OUTAGE_MS, (run.get("unavailability") or {}).get("max", 0) / 1e6) for run in runs
+        ),
         statistics.median(run["client_latency"]["p50"] / 1e6 for run in runs),
     )
 
@@ -76,7 +94,9 @@ def print_table(rows, etcd, model):
         print("| " + " | ".join([*row, *cells]) + " |")
     matches = [[agrees(*pair) for pair in zip(etcd[row], model[row])] for row in rows]
     agreeing, total = sum(map(sum, matches)), len(rows) * len(UNITS)
-    print(f"\n{agreeing} of {total} figures agree, and all three in {sum(map(all, matches))} of {len(rows)} rows.\n")
+    print(
+        f"\n{agreeing} of {total} figures agree, and all three in {sum(map(all, matches))} of {len(rows)} rows.\n"
+    )
     return agreeing / total
 
 
@@ -88,7 +108,9 @@ def main():
 
     def measure_all(scenario):
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-            return dict(zip(ROWS, pool.map(lambda row: measure(arguments.program, scenario, row, arguments.seeds), ROWS)))
+            return dict(
+                zip(ROWS, pool.map(lambda row: measure(arguments.program, scenario, row, arguments.seeds), ROWS))
+            )
 
     model, etcd = measure_all(MODEL), measure_all(ETCD)
     print("Rows used for the calibration (etcd / model):\n")

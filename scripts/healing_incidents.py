@@ -84,7 +84,10 @@ def first_harm(program, scenario, runs):
     yaml.dump(yaml.load(scenario)["sweep"]["vary"]["cluster.raft.healing"][LOOPS.index("naive")], settings)
     with tempfile.TemporaryDirectory() as out:
         command = [program, "hunt", scenario.name, "--runs", str(runs), "--out", out, "--no-report", "--fail-fast"]
-        command += ["--set=expect=[no_harm]", f"--set=sweep={{vary: {{cluster.raft.healing: [{settings.getvalue().strip()}]}}}}"]
+        command += [
+            "--set=expect=[no_harm]",
+            f"--set=sweep={{vary: {{cluster.raft.healing: [{settings.getvalue().strip()}]}}}}",
+        ]
         done = subprocess.run(command, capture_output=True, text=True, cwd=scenario.parent)
         if done.returncode != 0 and "no-harm" not in done.stdout:
             sys.exit(f"the hunt of {scenario} failed (exit code {done.returncode}):\n{done.stdout}{done.stderr}")

@@ -26,7 +26,9 @@ MIN_GAIN = 0.02
 def utility(program, scenarios, thresholds):
     text = "{" + ", ".join(f"{name}: {value}" for name, value in thresholds.items()) + "}"
     command = [program, "run", scenarios, "--artifacts", "none", "--format", "json", "--quiet"]
-    done = subprocess.run([*command, f"--set=cluster.raft.healing.thresholds={text}"], capture_output=True, text=True)
+    done = subprocess.run(
+        [*command, f"--set=cluster.raft.healing.thresholds={text}"], capture_output=True, text=True
+    )
     mean = statistics.mean(json.loads(line)["measures"]["utility"]["mean"] for line in done.stdout.splitlines())
     print(f"{mean:.2f} % {text}", flush=True)
     return mean

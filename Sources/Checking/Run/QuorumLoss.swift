@@ -28,19 +28,19 @@ struct QuorumLoss: SimulationVisitor {
   private func explanation<P, J: ProgramChecker>(_ simulation: Simulation<P, J>) -> String? {
     // A mesh serves requests without its group.
     let membership = scenario.cluster.program.about.heals ? nil : simulation.checker.group?.memberships.last
-    let voters = membership.map { scenario.nodes(named: $0.voters).map(\.index) } ?? Array(0..<simulation.plan.nodes)
-    let (center, working) = simulation.largestConnectedGroup(among: voters)
-    let group = scenario.group
-    if group.isQuorum(working.map { NodeID(UInt32($0)) }, of: voters.map { NodeID(UInt32($0)) }) { return nil }
-    let names = simulation.plan.names
-    let missing = voters.filter { !working.contains($0) }
+    let voters = scenario.nodes(named: membership?.voters ?? scenario.cluster.nodes)
+    let (center, working) = simulation.largestConnectedGroup(among: voters.map(\.index))
+    let (group, names) = (scenario.group, simulation.plan.names)
+    if group.isQuorum(working.map { NodeID(UInt32($0)) }, of: voters) { return nil }
+    let missing = voters.map(\.index).filter { !working.contains($0) }
     var reasons = missing.prefix(Self.maxNamedNodes).map { node in
       "\(names[node]) \(simulation.problem(of: node) ?? "and \(names[center]) cannot reach each other")"
     }
     if missing.count > reasons.count { reasons.append("and \(missing.count - reasons.count) more are missing") }
-    let together =
-      working.isEmpty ? "no node is operational" : "the largest working group is \(working.map { names[$0] }.listed)"
-    let needed = group.customQuorum == nil ? "\(voters.count / 2 + 1) of \(voters.count) nodes are needed, but " : ""
+    let members = working.map { names[$0] }.listed
+    let together = working.isEmpty ? "no node is operational" : "the largest working group is \(members)"
+    let needed =
+      group.customQuorum != nil ? "" : "\(voters.count / 2 + 1) of \(voters.count) nodes are needed, but "
     return "a \(group.quorumName) was never up, connected and intact at the same time, so the group could not "
       + "recover: \(needed)\(together); \(reasons.joined(separator: ", "))"
   }

@@ -255,10 +255,8 @@ package struct Run: Sendable {
     if processes == nil, let check = recoveryCheck, let since = check.missedSince {
       let replay = QuorumLoss(
         scenario: scenario, heal: since, deadline: since + check.bound, shouldContinue: shouldContinue)
-      guard case .success(let reason) = scenario.simulate(seed: seed, digests: false, for: replay) else {
-        return nil
-      }
-      quorumLoss = reason
+      guard case .success(let loss) = scenario.simulate(seed: seed, digests: false, for: replay) else { return nil }
+      quorumLoss = loss
     }
     let faults = clients.faultsToCover(serverStarts: processes?.serverStarts ?? [:])
     let evaluator = ExpectationEvaluator(

@@ -109,7 +109,9 @@ struct ClusterMonitor: Sendable {
       guard hasWrites else { return }  // An idle leader slows nobody.
       return view.members[leader][.slowness] = ServiceMonitor.ratio(own[.roundTrip], successor[.roundTrip])
     }
-    let speedup = ServiceMonitor.ratio(own.responseTime, successor.expectedLatency)
+    // A voter that reaches no client cannot promise them anything.
+    let failures = successor[.callers] > 0 ? 0 : successor.responseTime
+    let speedup = ServiceMonitor.ratio(own.responseTime, successor.expectedLatency + failures)
     view.members[leader][.speedup] = speedup
     view.members[leader][.slowness] = min(
       speedup, ServiceMonitor.ratio(own.expectedLatency, successor.expectedLatency))
@@ -129,6 +131,8 @@ struct ServiceMonitor: Sendable {
   private(set) var problem: String?
   /// The leader before the last transfer that was put on trial.
   private(set) var previousLeader: NodeID?
+  /// The target of the last transfer that was undone.
+  private(set) var harmfulLeader: NodeID?
   /// The clients' response time before that transfer, and the cycles since then; nil once the trial is over.
   private var trial: (responseTime: Double, cycles: Int)?
   private(set) var regression = 0.0
@@ -140,7 +144,8 @@ struct ServiceMonitor: Sendable {
 
   /// A transfer during the trial of another one undoes it, and must not be undone in turn.
   mutating func recordTransfer(from leader: NodeID) {
-    guard responseTime > 0, trial == nil || previousLeader == leader else { return }
+    guard responseTime > 0 else { return }
+    guard trial == nil || previousLeader == leader else { return harmfulLeader = leader }
     previousLeader = leader
     trial = (responseTime, 0)
   }

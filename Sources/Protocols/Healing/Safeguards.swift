@@ -142,13 +142,14 @@ struct Safeguards {
 
   // MARK: Targets
 
-  /// The voter that should take over as the leader. A harmful transfer is undone, whatever had caused it.
+  /// The voter that should take over as the leader. A harmful transfer is undone, and repeated only in an outage.
   var successor: NodeID? {
     if view.leader.flatMap({ view[$0] })?.symptoms.contains(.harmfulTransfer) == true {
       return view.voters.first { $0.node == monitor.service.previousLeader && $0.isReady }?.node
     }
-    return settings.applies(.healthyTarget)
-      ? view.successor?.node : view.voters.first { $0.node != view.leader }?.node
+    guard settings.applies(.healthyTarget) else { return view.voters.first { $0.node != view.leader }?.node }
+    let best = view.successor?.node
+    return best == monitor.service.harmfulLeader && monitor.service.problem == nil ? nil : best
   }
 
   /// Returns the node that should become a voter. Prefers a learner, which may be left over from the plan of a

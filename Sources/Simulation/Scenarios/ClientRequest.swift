@@ -44,7 +44,7 @@ extension [ClientRequest] {
 package struct ServiceLoss {
   /// A smaller loss may be the luck of an election.
   private static let toleratedSeconds = 3.0
-  /// A second is slow if its median latency exceeds the other run's by this factor and margin. It counts half.
+  /// A second is slow if its mean latency exceeds the other run's by this factor and margin. It counts half.
   private static let slowFactor: Int64 = 2
   private static let slowMargin = Nanoseconds.milliseconds(10)
   private static let slowWeight = 0.5
@@ -55,7 +55,7 @@ package struct ServiceLoss {
     var latencies: [Nanoseconds] = []
 
     var failedShare: Double { failures / Double(latencies.count) }
-    var latency: Nanoseconds { latencies.sorted()[latencies.count / 2] }
+    var latency: Nanoseconds { latencies.reduce(.zero, +) / Int64(latencies.count) }
   }
 
   /// For each second, the share of the clients' time that failed or was slow, minus that share in the other run.
@@ -86,9 +86,10 @@ package struct ServiceLoss {
     var all: [NodeID: [Second]] = [:]
     for request in requests {
       if all[request.node] == nil { all[request.node] = Array(repeating: Second(), count: count) }
+      // A long timeout must not turn an outage into mere latency.
+      let hasFailed = request.outcome == .failed || request.time.seconds > toleratedSeconds
       for index in second(of: request.at)...second(of: request.at + request.time) {
-        all[request.node]?[index].failures +=
-          request.outcome == .failed ? 1 : request.outcome == .degraded ? 0.5 : 0
+        all[request.node]?[index].failures += hasFailed ? 1 : request.outcome == .degraded ? 0.5 : 0
         all[request.node]?[index].latencies.append(request.time)
       }
     }

@@ -1,4 +1,5 @@
 import FaultlineOutcomes
+import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -80,6 +81,35 @@ struct ServiceHealingTests {
     #expect(
       actions(result).prefix(2) == ["slow_leader: transfer_leadership", "harmful_transfer: transfer_leadership"])
     #expect(result.group?.leaders.compactMap(\.node).dropFirst(2).first == "n1")
+  }
+
+  @Test("A transfer that was undone is not repeated")
+  func remembers() throws {
+    let slow = "{from: n2, to: [n1, n3], kinds: [AppendEntries], latency: 90ms}"
+    let result = try run("{at: 0s, link: \(slow)}, {at: 5s, partition: {groups: [[n1], [n3]]}}", expect: "safety")
+    #expect(result.group?.leaders.compactMap(\.node) == ["n1", "n2", "n1"])
+  }
+
+  @Test("The leader stays if no voter reaches the clients")
+  func lostClients() throws {
+    let result = try run("{at: 5s, partition: {groups: [[n1, n2, n3], [c1, c2, c3]]}}")
+    #expect(result.group?.leaders.compactMap(\.node) == ["n1"])
+  }
+
+  @Test("A few slow requests are harm, and a stall is not offset by faster responses")
+  func losses() {
+    func requests(_ milliseconds: (_ tenth: Int) -> Int64) -> [ClientRequest] {
+      (0..<600).map { tenth in
+        var request = ClientRequest(
+          number: tenth, at: .zero + .milliseconds(Int64(tenth) * 100), home: NodeID(0), node: NodeID(0))
+        request.outcome = .served
+        request.time = .milliseconds(milliseconds(tenth))
+        return request
+      }
+    }
+    #expect(ServiceLoss(requests { $0 % 5 == 0 ? 300 : 2 }, against: requests { _ in 2 }).harm != nil)
+    let stalled = requests { (400..<550).contains($0) ? Int64(550 - $0) * 100 : 2 }
+    #expect(ServiceLoss(stalled, against: requests { _ in 40 }).harm != nil)
   }
 
   @Test("A sync that blocks makes the leader's disk matter", arguments: [false, true])

@@ -56,9 +56,9 @@ struct ObservationTests {
     let workspace = try serving("# TYPE jobs gauge\njobs{queue=\"a \\\"b\\\"\"} 7\n")
     #expect(try workspace.run().status == 0)
     let lines = try workspace.file("metrics.om").split(separator: "\n")
-    #expect(lines.count { $0.hasPrefix("jobs{") && $0.contains(#"queue="a \"b\"""#) && $0.contains("} 7.0 ") } == 5)
+    #expect(lines.count { $0.hasPrefix("jobs{") && $0.contains(#"queue="a \"b\"""#) && $0.contains("} 7.0 ") } == 6)
     let up = lines.filter { $0.hasPrefix("up{") && $0.contains(#"job="n""#) }.map { $0.split(separator: " ")[1] }
-    #expect(up == ["1.0", "1.0", "0.0", "1.0", "1.0", "1.0"])
+    #expect(up == ["1.0", "1.0", "0.0", "1.0", "1.0", "1.0", "1.0"])
   }
 
   @Test("Clients are not scraped")

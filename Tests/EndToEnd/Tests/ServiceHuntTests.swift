@@ -130,7 +130,8 @@ struct ServiceHuntTests {
     #expect(result.text.contains("worker got no response to “blpop jobs” from db:6379"), "\(result.text)")
   }
 
-  @Test("The keepalive sysctls let a program notice a forgotten connection", arguments: [(7_200, 1), (5, 0)])
+  // The command also fails in the baseline run, so its failure is inconclusive.
+  @Test("The keepalive sysctls let a program notice a forgotten connection", arguments: [(7_200, 2), (5, 0)])
   func keepalive(seconds: Int, status: Int32) throws {
     let listener = """
       import socket, pathlib

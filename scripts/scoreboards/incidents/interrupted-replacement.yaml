@@ -4,8 +4,8 @@ description: >-
   The controller restarts during a replacement. Cluster API had already removed the etcd member, and
   then refused to remediate a cluster of two.
   https://github.com/kubernetes-sigs/cluster-api/issues/4365
-duration: 30s
-heal_at: 30s
+duration: 32s
+heal_at: 32s
 cluster:
   nodes: 4
   raft:

@@ -143,10 +143,7 @@ package struct Scores {
   func score(_ policy: Int) -> Estimate? { scaled { $0.gain(policy) } }
 
   /// Returns the difference between two scores, or between two utilities if there is no scale.
-  func difference(_ policy: Int, minus other: Int) -> Estimate? {
-    func paired(_ trial: Trial) -> Double { trial.gain(policy) - trial.gain(other) }
-    return hasScale ? scaled(paired) : mean(paired)
-  }
+  func difference(_ policy: Int, minus other: Int) -> Estimate? { scaled { $0.gain(policy) - $0.gain(other) } }
 
   /// Returns a utility gain as a percentage of the oracle's gain. The confidence interval uses the combined ratio
   /// estimator (Cochran, "Sampling Techniques", 1977, section 6.11).

@@ -427,8 +427,6 @@ extension Companion {
   fileprivate mutating func add(_ fault: PlannedFault) { simulation.add(fault) }
 }
 
-// MARK: - Diagnostic queries
-
 /// Diagnostic queries that explain why a cluster makes no progress.
 extension Simulation {
   /// Switch on this, and not on `processes[index].state`. Unspecialized code would keep a copy of the process for the
