@@ -24,6 +24,7 @@ final class RecoveryWatch {
   /// A full load would then make the wait cost many times as much as the run.
   private static let ampleAttempts = 100
   private static let ampleShare = 0.2
+  private static let maxAmpleWindows = 4
   private static let waitingPause = Nanoseconds.milliseconds(100)
   /// A timer can break a system long after it has recovered. Virtual time is cheap under a light load, so the system
   /// is watched until the run has a tenth more events, but at most until this long after the faults.
@@ -142,6 +143,11 @@ final class RecoveryWatch {
     let needed = max(missing, isEarly ? ampleWindow - recovery.window.count : 0)
     let isWaiting = isEarly && needed <= 0 && recovery.gaps().allSatisfy(\.isHealthCheck)
     setWaiting(isWaiting, &simulation)
+    // A client that paces itself cannot be slowed down, so it is stopped once the wait has become expensive.
+    for client in isWaiting && recovery.window.count > ampleWindow * Self.maxAmpleWindows ? clients : [] {
+      (client.role as? ReportingClient)?.stop()
+      if client.role is ReportingClient { simulation.wake(client.index) }
+    }
     let pause = (now - context.schedule.start) / Self.judgmentsInElapsedTime
     let limits = [start, context.schedule.deadline].filter { $0 > now }
     nextJudgment = (isWaiting ? .max : ledger.completions + max(1, needed), (limits + [now + pause]).min() ?? now)

@@ -34,8 +34,7 @@ package enum Chance: Sendable {
     switch self {
     case .remediationStep: 1 / 3  // A guided run disturbs a step of a remediation.
     case .freshStart: 1 / 5  // The files of the cluster's first start are not synced before the faults begin.
-    // A server is restarted after an exit that is an open finding. After an accepted one, it always is.
-    case .restartAfterKnownExit: 3 / 4
+    case .restartAfterKnownExit: 3 / 4  // A server restarts after an exit that is an open, unaccepted finding.
     case .maxAvoidance: 3 / 4  // The upper limit on leaving out a fault kind that leads to known findings.
     case .randomThreads: 1 / 3  // Threads are scheduled at random.
     case .otherSyncTime: 1 / 2  // The disks get another sync time.
@@ -73,8 +72,7 @@ package enum Chance: Sendable {
     case .electionStorm: 1 / 3  // An episode deposes the leader, and interrupts the elections that follow.
     case .preparationBeforeStorm: 1 / 3  // Such an episode begins with a preparation.
     case .stormStrikesAtOnce: 2 / 3  // An interruption comes at the very moment of the vote or the election.
-    // After new leaders were partitioned, the next one is partitioned at its first commit.
-    case .strikesAtCommit: 3 / 4
+    case .strikesAtCommit: 3 / 4  // After new leaders were partitioned, so is the next at its first commit.
     case .restartsInSlowNetwork: 1 / 2  // The disruption in a slow network is a crash or a power loss.
     case .reactions: 2 / 3  // Reactions follow any other disruption.
     case .reactionWaits: 3 / 4  // A reaction waits for an event.
@@ -86,12 +84,9 @@ package enum Chance: Sendable {
     case .endsAtNextStep: 1 / 3  // Any other outage ends when a later step begins.
     case .repeatsAction: 1 / 2  // An action is repeated before it has ended.
     case .delaysIncoming: 3 / 4  // Late messages are those to a node, instead of those from it.
-    // The node's requests are slow first, so that the late messages are their responses.
-    case .slowsRequestsFirst: 1 / 2
-    // A disk error in an episode fails only some operations, so that a retry can succeed.
-    case .intermittentDiskError: 1 / 2
-    // A thread is held in a function that only the leader calls, instead of at a system call.
-    case .holdsInFunction: 3 / 4
+    case .slowsRequestsFirst: 1 / 2  // The node's requests are slow first, so the late messages are responses.
+    case .intermittentDiskError: 1 / 2  // A disk error fails only some operations, so that a retry can succeed.
+    case .holdsInFunction: 3 / 4  // A thread is held in a function of the leader, not at a system call.
     case .otherCrashKind: 1 / 8  // An opening episode uses a crash instead of a power loss, or the reverse.
     case .crashInFirstStart: 1 / 6  // A node crashes in one of its first disk operations.
     case .stopsClients: 1 / 2  // The clients stop at a fault that may lose data.
@@ -108,8 +103,7 @@ package enum Chance: Sendable {
     case .triggeredCrashOfOnlyNode: 2 / 3  // The same, if faults can target only one node.
     case .knownTrigger: 1 / 2  // A trigger is a system call that an earlier run has made.
     case .unsyncedTrigger: 3 / 4  // The trigger of a power loss waits for unsynced changes.
-    // After a targeted crash, another node is partitioned, so that it cannot mask lost data.
-    case .isolatesWitness: 2 / 3
+    case .isolatesWitness: 2 / 3  // After a targeted crash, a node that could mask lost data is partitioned.
     case .isolatesWitnessOfPowerLoss: 1 / 3  // The same after a random power loss.
     case .revealsDamage: 3 / 4  // A restart follows a fault that damages files.
     case .partitionHolds: 1 / 3  // A partition delays messages instead of dropping them.
