@@ -81,6 +81,8 @@ def isolation(expectation):
 
 LOSS = {"faults": [{"at": "1s", "crash": "n3"}], "heal_at": "11s"}
 HEALING = {"raft": {"healing": {"interval": "200ms", "thresholds": {"silence": "1s"}}}}
+TWO_CRASHES = {"faults": [{"at": "1s", "for": "3s", "crash": "n3"}, {"at": "5s", "for": "6s", "crash": "n2"}]}
+REMOVAL = HEALING["raft"]["healing"] | {"remediations": ["remove"], "disable_safeguards": ["minimum_size"]}
 
 CHECKS = {
     "safety": Check(server("safety", "exits")),
@@ -106,6 +108,10 @@ CHECKS = {
     "recovers": Check(server({"recovers": {"within": "3s"}}, "one-node-dead")),
     "available": Check(server({"available": {"grace": "1s"}}, "only-errors", duration="4s"), SCRIPTED),
     "redundancy": Check(raft({"redundancy": {"within": "6s"}}, LOSS, LOSS | HEALING), SCRIPTED),
+    "no_harm": Check(
+        raft("no_harm", TWO_CRASHES | {"raft": {"healing": REMOVAL}}, TWO_CRASHES | {"raft": {"healing": "on"}}),
+        ["run"],
+    ),
     "eventually": Check(server({"eventually": {"command": "test ! -e broken", "within": "1s"}}, "leaves-a-file")),
     "eventually.converges": Check(
         server({"eventually": {"converges": "applied", "within": "1s"}}, "lags"), SCRIPTED + ["hunt"], "converges"
