@@ -20,7 +20,7 @@ package struct Timeline: Sendable {
   }
 
   package func filter(_ isIncluded: (Attempt) -> Bool) -> Timeline {
-    Timeline(attempts.filter(isIncluded), workload: workload)
+    attempts.allSatisfy(isIncluded) ? self : Timeline(attempts.filter(isIncluded), workload: workload)
   }
 
   /// The percentage of the completed attempts that succeeded; nil if there are none.
@@ -31,12 +31,17 @@ package struct Timeline: Sendable {
 
   /// The attempts of each class: writes, reads, and then the others in the order of their first occurrence.
   package var classes: [(name: StaticText, attempts: [Attempt])] {
-    var classes: [(name: StaticText, attempts: [Attempt])] = [("write", []), ("read", [])]
-    for attempt in attempts where !attempt.isLocal {
-      let name = attempt.operationClass
-      let index = classes.firstIndex { $0.name == name } ?? classes.count
-      if index == classes.count { classes.append((name, [])) }
-      classes[index].attempts.append(attempt)
+    classIndices.map { name, indices in (name, indices.map { attempts[$0] }) }
+  }
+
+  /// Attempts are large, and copying those of a busy run would cost a fifth of its time.
+  private var classIndices: [(name: StaticText, indices: [Int])] {
+    var classes: [(name: StaticText, indices: [Int])] = [("write", []), ("read", [])]
+    for index in attempts.indices where !attempts[index].isLocal {
+      let name = attempts[index].operationClass
+      let position = classes.firstIndex { $0.name == name } ?? classes.count
+      if position == classes.count { classes.append((name, [])) }
+      classes[position].indices.append(index)
     }
     return classes
   }
@@ -104,7 +109,7 @@ package struct Outage: Sendable {
 extension Timeline {
   /// The outages of each class and of local reads. Of two that overlap, only the longer one is listed.
   package var outages: [Outage] {
-    let groups = [attempts.filter(\.isLocal)] + classes.map(\.attempts)
+    let groups = [attempts.indices.filter { attempts[$0].isLocal }] + classIndices.map(\.indices)
     var kept: [Outage] = []
     for outage in groups.flatMap(outages(ofOneClass:)).sorted(by: { $0.start < $1.start }) {
       guard let last = kept.last, outage.start < last.end else {
@@ -121,12 +126,13 @@ extension Timeline {
   ///
   /// - Returns: the remaining attempts, and a time in `calls` for each. That time is the earliest invocation among
   ///   the attempts that had not ended when the previous remaining one did.
-  private func withoutOvertaken(_ attempts: [Attempt]) -> (attempts: [Attempt], calls: [Instant]) {
-    var kept: [Attempt] = []
+  private func withoutOvertaken(_ indices: [Int]) -> (indices: [Int], calls: [Instant]) {
+    var kept: [Int] = []
     var calls: [Instant] = []
     /// The successes that were invoked later than every earlier success.
     var overtakers: [(index: Int, invoked: Instant)] = []
-    for attempt in attempts {
+    for index in indices {
+      let attempt = attempts[index]
       let first = overtakers.indices.partitioningIndex { overtakers[$0].invoked > attempt.invoked }
       let isOvertaken = first < overtakers.count
       if isOvertaken {
@@ -135,15 +141,15 @@ extension Timeline {
         overtakers.append((kept.count, attempt.invoked))
       }
       guard attempt.isServed || !isOvertaken else { continue }
-      kept.append(attempt)
+      kept.append(index)
       calls.append(isOvertaken ? attempt.ended : attempt.invoked)
     }
     for index in calls.indices.dropLast().reversed() { calls[index] = min(calls[index], calls[index + 1]) }
     return (kept, calls)
   }
 
-  private func outages(ofOneClass all: [Attempt]) -> [Outage] {
-    let (attempts, calls) = withoutOvertaken(all)
+  private func outages(ofOneClass all: [Int]) -> [Outage] {
+    let (indices, calls) = withoutOvertaken(all)
     var outages: [Outage] = []
     var success = workload.lowerBound
     /// The index of the first attempt since the last success.
@@ -158,7 +164,7 @@ extension Timeline {
           start: start, end: end, idleBefore: Self.idle(from: success, to: start),
           idleAfter: failure.map { Self.idle(from: $0, to: call) } ?? .zero, isOpen: isOpen))
     }
-    for (index, attempt) in attempts.enumerated() {
+    for (index, attempt) in indices.lazy.map({ attempts[$0] }).enumerated() {
       if attempt.isServed {
         note(until: attempt.ended, nextRequestAt: calls[index], isOpen: false)
         success = max(success, attempt.ended)
