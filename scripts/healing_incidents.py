@@ -31,6 +31,8 @@ COLUMNS = (
 # A naive policy that crashes violates `safety`, which must not count as a reproduced mistake.
 # Whether a mistake causes an outage depends on the timing.
 MAX_HARMLESS_SHARE = 0.2
+# A regression limit for --hunt. results/healing-raft.md says why the others are not caught.
+MIN_CAUGHT = 7
 ALWAYS_REQUIRED = {"safety", "linearizable"}
 
 
@@ -104,7 +106,7 @@ def hunt(program, scenarios, runs):
         print_row(f"`{scenario.stem}`", str(run or "not found"))
         caught += run is not None
     print(f"\n{caught} of {len(scenarios)} naive loops were caught within {runs} runs.")
-    sys.exit(2 * caught < len(scenarios))
+    sys.exit(caught < MIN_CAUGHT)
 
 
 def main():

@@ -1,9 +1,7 @@
 import FaultlineEngine
-import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineTimeline
 
 /// Scores the service that the clients of a group received, and compares it with a run without remediation.
 struct ServiceComparison {
@@ -172,8 +170,11 @@ struct ServiceComparison {
 extension ClientMeasures {
   /// The operations in the order of their invocation.
   fileprivate var requests: [ClientRequest] {
-    let ordered = operations.filter { $0.invoked < .zero + scenario.duration }.sorted { $0.position < $1.position }
-    return ordered.enumerated().map { number, operation in
+    // Sorting the attempts themselves would cost a busy run several percent.
+    let (attempts, end) = (operations, Instant.zero + scenario.duration)
+    let keys = attempts.indices.filter { attempts[$0].invoked < end }.map { (attempts[$0].position, index: $0) }
+    return keys.sorted(by: <).enumerated().map { number, key in
+      let operation = attempts[key.index]
       let client = NodeID(UInt32(operation.client))
       var request = ClientRequest(number: number, at: operation.invoked, home: client, node: client)
       if operation.outcome != nil { request.outcome = operation.isServed ? .served : .failed }
