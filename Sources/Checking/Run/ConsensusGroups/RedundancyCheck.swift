@@ -50,8 +50,10 @@ struct RedundancyCheck {
     guard let last = losses.last else { return .held("no voter was lost", evidence) }
     // A fault without a duration stands for a permanent loss, so its end at `heal_at` is not a repair.
     let healAt = clients.scenario.healAt
+    let endsFaults = clients.faults.contains { $0.until == healAt }
     let undecided = losses.filter {
-      isOpen($0) || !hasRandomFaults && (lasts($0, until: healAt) || $0.times.length > bound && endsWithFault($0))
+      let isCutShort = endsFaults && lasts($0, until: healAt) || $0.times.length > bound && endsWithFault($0)
+      return isOpen($0) || !hasRandomFaults && isCutShort
     }
     for loss in undecided {
       let end = isOpen(loss) ? clients.end : healAt

@@ -1,6 +1,6 @@
 faultline: 1
 name: etcd-tectonic-798-naive
-description: The loop evicts both members that it cannot reach, and a single voter remains.
+description: The loop evicts members that only it cannot reach, and too few voters remain.
 extends: tectonic-798.yaml
 cluster.server.healing.custom_remediations:
   evict:
