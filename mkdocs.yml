@@ -136,6 +136,7 @@ nav:
   - Results:
       - results/bugs.md
       - results/services.md
+      - results/flaky-tests.md
       - results/findings.md
       - results/life-cycle.md
       - results/verdicts.md

@@ -1,11 +1,13 @@
-"""Compares how Faultline and `docker compose config` merge the files of a project.
+"""Compares Faultline with the Compose Specification's keys, and with how `docker compose config` merges files.
 
-Requires Docker Compose v2 or later as `docker-compose`, but no Docker engine.
+The second requires Docker Compose v2 or later as `docker-compose`, but no Docker engine.
 """
 
+import copy
 import json
 import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 from conftest import faultline
@@ -120,3 +122,73 @@ def test_merging_matches_docker(tmp_path, files):
         expected = expected_server(service, project)
         found = servers[name] | {"health": servers[name].get("health", {}).get("command")}
         assert {key: found.get(key) or None for key in expected} == {key: expected[key] or None for key in expected}
+
+
+# Has each map that Faultline looks into. The keys below any other map are named together with it.
+PROJECT = {
+    "services": {
+        "a": {
+            "image": "a",
+            "configs": [{"source": "c"}],
+            "depends_on": {"b": {}},
+            "deploy": {"restart_policy": {}},
+            "env_file": [{"path": "values"}],
+            "healthcheck": {"test": "true"},
+            "networks": {"n": {}},
+            "ports": [{"target": 80, "published": 81}],
+            "secrets": [{"source": "s"}],
+            "volumes": [{"source": "v", "target": "/v", "volume": {}}],
+        },
+        "b": {"image": "b", "networks": ["n"], "volumes": ["w:/w"]},
+    },
+    "configs": {"c": {"content": "text"}},
+    "networks": {"n": {}},
+    "secrets": {"s": {"file": "values"}},
+    "volumes": {"v": {}, "w": {"name": "x"}},
+}
+# The values that make a difference where a word does not.
+VALUES = {
+    "models": {"m": {"model": "x"}},
+    "networks": {"n": {"name": "x"}},
+    "services.*.deploy.restart_policy": {"condition": "none"},
+    "services.*.volumes[].volume": {"nocopy": True},
+    "volumes": {"v": {"name": "x"}, "w": {"name": "x"}},
+}
+# These change nothing here: Docker ignores `version`, and `required` matters only if something is missing.
+WITHOUT_EFFECT = {
+    "version",
+    "services.*.depends_on.*.required",
+    "services.*.env_file[].required",
+    "services.*.expose",
+    "services.*.init",
+    "services.*.labels",
+}
+
+
+def with_key(path):
+    """Returns the project with a new value at the path, or None if it lacks the path's parent."""
+    project = parent = copy.deepcopy(PROJECT)
+    *parents, key = path.split(".")
+    for part in parents:
+        parent = next(iter(parent.values())) if part == "*" else parent.get(part.removesuffix("[]"))
+        if parent is None:
+            return None
+        parent = parent[0] if part.endswith("[]") else parent
+    parent[key] = VALUES.get(path, "x")
+    return project
+
+
+def test_no_key_of_the_specification_is_ignored_silently(tmp_path):
+    def translate(project):
+        (tmp_path / "compose.yaml").write_text(json.dumps(project))
+        done = faultline("validate", "--show", tmp_path / "compose.yaml")
+        return done.returncode, done.stdout, done.stderr
+
+    (tmp_path / "values").write_text("A=1\n")
+    original = translate(PROJECT)
+    assert original[0] == 0, original
+    assert "no effect" not in original[2]
+    lines = Path(__file__).with_name("compose-keys.txt").read_text().splitlines()
+    projects = {path: with_key(path) for path in lines if not path.startswith("#")}
+    silent = {path for path, project in projects.items() if project and translate(project) == original}
+    assert silent == WITHOUT_EFFECT

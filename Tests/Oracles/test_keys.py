@@ -300,19 +300,6 @@ def test_a_suite_has_its_directory_and_environment(run, tmp_path_factory):
     assert run(untrusted, "workload={type: suite}", suite).printed == ["hi you"]
 
 
-@pytest.mark.parametrize("name", ["one", "two"])
-def test_a_template_is_chosen_from_a_directory(run, name):
-    setup = """echo '{"antithesis_setup": {"status": "complete"}}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl; sleep 999"""
-    files = {f"all/{each}/singleton_driver_a": f"#!/bin/sh\necho say {each}" for each in ("one", "two")}
-    result = run(
-        SERVERS,
-        "cluster.server={command: [sh, /scenario/server.sh], templates: /scenario/all}",
-        f"cluster.server.template={name}",
-        files=files | {"server.sh": setup},
-    )
-    assert result.printed == [name], result.text
-
-
 @pytest.mark.parametrize(
     "function, setting",
     [
@@ -421,9 +408,13 @@ def test_the_loop_acts_on_a_counter_if_there_are_enough_voters(run, voters, diag
         "cluster.nodes=[n1, n2, n3, manager]",
         f"cluster.server={{command: {FILE_SERVER}, ready: {{port: 8080}}, setup: 'echo say ${{name}}'}}",
         f"cluster.server.files={{state: '{state}', stats: errors 5}}",
-        f"cluster.server.membership.status={{request: {request}, leader: leader, log_index: index}}",
-        f"cluster.server.membership.members={{request: {request}, list: all, address: name, voter: votes}}",
-        """cluster.server.healing={node: manager, metrics: 'GET http://${node}:8080/stats',
+        *(
+            f"cluster.server.values.{name}={{request: {request}, field: {name}}}"
+            for name in ("leader", "index", "all")
+        ),
+        "cluster.server.values.errors={request: 'GET http://${node}:8080/stats', metric: errors}",
+        "cluster.server.membership={leader: leader, log_index: index, members: all, address: name, voter: votes}",
+        """cluster.server.healing={node: manager,
           sensors: {errors: {increase: errors, cause: failing}}, playbook: {failing: [reset]},
           custom_remediations: {reset: [stop: {nodes: leader}, wipe: {nodes: leader}, start: {nodes: leader}]}}""",
         "faults=[{at: 2s, for: 1s, files: {nodes: n2, write: {stats: errors 6}}}]",

@@ -66,7 +66,7 @@ def install(directory):
     """Builds the image `root`, with the programs in /app and the parts of the host's Python and Bash they need."""
     app = directory / "root/app"
     shutil.copytree(HERE / "app", app)
-    shutil.copy(ROOT / "Sources/Host/Machine/Clients/faultline_client.py", app)
+    shutil.copy(ROOT / "Sources/Host/Clients/Scripts/faultline_client.py", app)
     subprocess.check_call([PYTHON, "-m", "compileall", "-bq", "server.py", "library_client.py"], cwd=app)
     directory.chmod(0o755)
     listing = (

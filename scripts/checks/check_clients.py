@@ -106,7 +106,7 @@ def workload(client, name):
     model = MODELS.get(name, "safety").replace(
         "strict_serializable", "snapshot_isolation" if client == "mongodb" else "strict_serializable"
     )
-    plan = f"{{type: {name}, clients: 3, rate: 60/s, timeout: 2s, stop: 3s}}"
+    plan = f"{{type: {name}, clients: 3, think: 20ms, timeout: 2s, stop: 3s}}"
     expect = "[safety]" if model == "safety" else f"[safety, {model}]"
     status, summary, _ = run(client, duration="20s", workload=plan, faults="[]", expect=expect)
     return None if "does not support these operations" in summary.get("error", "") else problems(status, summary)

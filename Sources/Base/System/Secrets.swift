@@ -1,4 +1,3 @@
-import FaultlineConfiguration
 import Foundation
 
 /// Secret values from the environment, env files and secret files, which must not appear in artifacts.
@@ -28,6 +27,7 @@ package struct Secrets: Hashable, Sendable {
   /// The length, in characters, of the chunks into which a long secret is split. Each chunk is also masked, because
   /// error messages may quote only part of a secret.
   private static let chunkLength = 32
+  private static let endLength = 12
 
   package var sources = Sources()
   /// The secret values, keyed by the variable reference that stands for each one in the scenario.
@@ -48,7 +48,9 @@ package struct Secrets: Hashable, Sendable {
       let characters = Array(text)
       let chunkEnds = stride(from: Self.chunkLength, through: characters.count, by: Self.chunkLength)
       let chunks = chunkEnds.map { String(characters[..<$0].suffix(Self.chunkLength)) }
-      for form in [text, inJSON] + chunks where !masks.contains(form) { masks.append(form) }
+      // Test runners abbreviate a long string to its two ends.
+      let ends = text.count > 2 * Self.endLength ? [text.prefix(Self.endLength), text.suffix(Self.endLength)] : []
+      for form in [text, inJSON] + chunks + ends.map(String.init) where !masks.contains(form) { masks.append(form) }
     }
     masks.sort { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
   }

@@ -1,5 +1,4 @@
 import FaultlineOutcomes
-import FaultlineScenarios
 
 /// What a job needs to know about the earlier runs at its sweep point.
 struct Knowledge: Codable, Sendable {

@@ -1,5 +1,4 @@
 import FaultlineEngine
-import FaultlineScenarios
 
 /// Decides what each run of a search tries: a sweep point, and there an opening, a corpus entry or new faults. The
 /// decision depends only on the corpora, the seed and the run's number.

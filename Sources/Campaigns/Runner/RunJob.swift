@@ -119,6 +119,7 @@ package struct RunJob: WorkerJob {
     if let reference, reference.digest != run.summary.digest {
       run.summary.verdict = .nondeterminism
       run.summary.otherDigest = reference.digest
+      run.summary.nondeterminismReason = result.nondeterminismReason ?? reference.nondeterminismReason
       run.symptom = Verdict.nondeterminism.rawValue
       run.lastCommonEvent = reference.lastCommonEvent(with: .init(result))
     }
@@ -150,6 +151,7 @@ package struct DigestJob: WorkerJob {
   package struct Output: Codable, Sendable {
     var verdict: Verdict
     var digest = ""
+    var nondeterminismReason: String?
     /// The number of events at each checkpoint, and the digest there.
     private var events: [UInt64] = []
     private var digests: [String] = []
@@ -159,6 +161,7 @@ package struct DigestJob: WorkerJob {
     init(_ result: RunResult) {
       verdict = result.verdict
       digest = result.digest.hexadecimal
+      nondeterminismReason = result.nondeterminismReason
       events = result.checkpoints.map(\.events)
       digests = result.checkpoints.map(\.digest.hexadecimal)
     }

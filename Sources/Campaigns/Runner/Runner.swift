@@ -20,7 +20,8 @@ package struct PlannedRun: Sendable {
 
   /// Returns the command that reproduces this run.
   package func replay(with arguments: [String]) -> String {
-    Invocation.command(["run", file.path, "--seed", "\(seed)"] + arguments)
+    let paths = file.path == ScenarioFiles.withoutServers ? [] : [file.path]
+    return Invocation.command(["run"] + paths + ["--seed", "\(seed)"] + arguments)
   }
 
   /// Returns one run per file and seed. `seed` or `seeds` overrides the scenarios' own seeds.
@@ -115,6 +116,12 @@ package struct Runner {
     }
   }
 
+  /// Whether the only scenario is a test suite, and its command has got to no test.
+  package func ranNoTest(_ run: RunSummary) -> Bool {
+    files.count == 1 && files[0].scenario.isSuite && run.verdict == .inconclusive
+      && run.tests.allSatisfy { $0.outcome == .skipped }
+  }
+
   private func note(_ message: String) { if !options.isQuiet { Terminal.log(message + "\n") } }
 
   /// Makes all runs in other processes, so that `run` can compare their digests.
@@ -134,7 +141,7 @@ package struct Runner {
 
   /// Makes the runs, and calls `show` with the finished ones whenever there is another.
   package func run(show: ([FinishedRun]) throws -> Void) throws -> Results {
-    let display = ProgressDisplay(isOn: !options.isQuiet, runs: UInt64(runs.count))
+    let display = ProgressDisplay(isOn: !options.isQuiet, runs: UInt64(runs.count), logs: files[0].scenario.isSuite)
     defer { display.clear() }
     let (finished, stop) = try withoutActuallyEscaping(show) { show in
       var strategy = InOrder(runner: self, display: display, show: show)
@@ -186,13 +193,15 @@ package struct Runner {
 
     mutating func observe(_ output: RunJob.Output, of job: RunJob) throws -> Bool {
       let run = completed(try output.get(), job)
-      display.finishRun(run.summary.verdict)
       display.clear()
       if let event = run.lastCommonEvent {
         try Divergence.report(of: runner.runs[finished.count], settings: runner.settings, after: event)
       }
       finished.append(run)
       try show(finished)
+      display.finishRun(run.summary.verdict)
+      // A test command that cannot run any test would say the same with every seed.
+      if finished.count == 1, runner.ranNoTest(run.summary) { return false }
       return !(runner.failsFast && run.summary.verdict.isFailure)
     }
 

@@ -1,5 +1,6 @@
 import FaultlineConfiguration
 import FaultlineConsole
+import FaultlineProcesses
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
@@ -15,11 +16,15 @@ package struct SuiteCommand {
   private var programDirectories: [String] = []
   /// Whether the program is on the `PATH`, or in an activated virtual environment.
   private var isNamedByEnvironment = false
+  /// Whether there is no scenario. No untrusted project is involved then, so the tests get the user's environment.
+  private let isAlone: Bool
+  private var builtTests: [String] = []
 
-  /// Finds the program of a nonempty command.
+  /// Finds the program of a nonempty command. Without a scenario, also builds the tests.
   ///
-  /// - Throws: `CommandError` if there is no such program.
-  package init(_ arguments: [String]) throws {
+  /// - Throws: `CommandError` if there is no such program, or if the build fails.
+  package init(_ arguments: [String], isAlone: Bool) throws {
+    self.isAlone = isAlone
     // The command `faults` exists only in the simulation, so a shell has to find it there.
     self.arguments = arguments[0] == "faults" ? ["sh", "-c", "exec \"$@\"", "sh"] + arguments : arguments
     let name = self.arguments[0]
@@ -27,12 +32,17 @@ package struct SuiteCommand {
     let candidates = name.contains("/") ? [absolutePath(name, in: "")] : searched.map { "\($0)/\(name)" }
     guard let program = candidates.first(where: CommandResolver.isProgram) else {
       throw CommandError(
-        .missingTool, "cannot find the test command \(quoted(name)); expected an executable program")
+        .badInput, "cannot find the test command \(quoted(name)); expected an executable program")
     }
     self.arguments[0] = program
     let activated = ["VIRTUAL_ENV", "CONDA_PREFIX"].compactMap { environment[$0] }.map { $0 + "/bin" }
-    programDirectories = (activated + [Self.parent(of: program)]).filter(\.isDirectory)
-    isNamedByEnvironment = (activated + searched).contains(Self.parent(of: program))
+    programDirectories = (activated + [program.parentPath]).filter(\.isDirectory)
+    isNamedByEnvironment = (activated + searched).contains(program.parentPath)
+    guard isAlone else { return }
+    programDirectories += searched.filter(\.isDirectory)
+    let build = TestBuild(self.arguments, in: directory)
+    self.arguments = try build.perform()
+    builtTests = [build.directory]
   }
 
   /// Rejects a program whose symlinks lead to a directory that an untrusted scenario may not read. A program that the
@@ -40,11 +50,10 @@ package struct SuiteCommand {
   package func checkSymlinks(for scenario: Scenario) throws {
     guard !isNamedByEnvironment, let granted = scenario.privileges?.paths else { return }
     let program = arguments[0]
-    let parent = Self.parent(of: program)
-    let named = installation(with: parent)
+    let named = installation(with: program.parentPath)
     let allowed = Self.visible + granted + [directory, named]
-    let targets = [resolvedPath(named), installation(of: program), installation(of: Self.interpreter(in: parent))]
-    for case let target? in targets where !allowed.contains(where: target.isWithin) {
+    let targets = ([named] + Installation.directories(behind: program)).map { resolvedPath($0) ?? $0 }
+    for target in targets where !allowed.contains(where: target.isWithin) {
       let message =
         "the test command or the python3 beside it is a symlink into \(target); "
         + "if the tests may read that directory, allow it with \(Privileges.option(granting: target))"
@@ -55,20 +64,53 @@ package struct SuiteCommand {
   /// The `--set` arguments that replace a scenario's clients, faults, checks and variations by this suite.
   package var settings: [String] {
     func list(_ texts: [String]) -> Tree { .list(texts.map(Tree.string)) }
-    var variables = [("PATH", (programDirectories + [Self.systemPath]).joined(separator: ":"))]
-    // This is where `pip install --user` puts its packages.
-    if let home = environment["HOME"], programDirectories.contains(home + "/.local/bin") {
-      variables.append(("PYTHONUSERBASE", home + "/.local"))
-    }
+    let variables = isAlone ? userVariables : programVariables
+    let references = variables.filter { $1 == Self.reference(to: $0) }.keys.sorted().map { "env:\($0)" }
     let suite = Tree.map([
       ("command", list(arguments.map(\.escapingPlaceholders))), ("directory", .string(directory)),
       ("mounts", list(mounts)),
-      ("environment", .map(variables.map { ($0, .string($1)) })),
+      ("environment", .map(sorting: variables.mapValues(Tree.string))),
     ])
     return [
       "cluster.server.client={suite: \(suite)}", "workload={type: suite}", "faults=[]", "hunt={}", "sweep={}",
       "expect=[safety]", "duration=10ms", "heal_at=10ms",
-    ]
+    ] + (references.isEmpty ? [] : ["variables={references: \(list(references))}"])
+  }
+
+  private var programVariables: [String: String] {
+    var variables = ["PATH": (programDirectories + [Self.systemPath]).joined(separator: ":")]
+    // This is where `pip install --user` puts its packages.
+    if let home = environment["HOME"], programDirectories.contains(home + "/.local/bin") {
+      variables["PYTHONUSERBASE"] = home + "/.local"
+    }
+    return variables
+  }
+
+  /// The variables that differ between terminals, or from one command to the next. They would change the run.
+  private static let sessionVariable = TextPattern(
+    known: "^(?:_|(?:OLD)?PWD|SHLVL|TMPDIR|COLUMNS|LINES|DISPLAY|WINDOWID|STY|PS1|LS_COLORS|(?:COLOR)?TERM)$"
+      + "|^(?:FAULTLINE_|SSH_|TMUX|I?TERM_|GNOME_TERMINAL_|XDG_SESSION_|DBUS_|VSCODE_)|[^A-Za-z0-9_]")
+
+  /// The user's variables. Only paths and the locale are stored in the scenario, because the rest may be secret.
+  private var userVariables: [String: String] {
+    var variables = ["PWD": directory.escapingPlaceholders]
+    for (name, value) in environment where !Self.sessionVariable.matches(name) {
+      let isPublic =
+        ["PATH", "LANG", "LC_ALL", "TZ", "USER", "LOGNAME"].contains(name) || !Self.paths(in: value).isEmpty
+      variables[name] = isPublic ? value.escapingPlaceholders : Self.reference(to: name)
+    }
+    return variables
+  }
+
+  private static func reference(to name: String) -> String { "${env:\(name)}" }
+
+  /// Returns the existing files in a value that consists of paths, such as that of `PYTHONPATH`.
+  private static func paths(in value: String) -> [String] {
+    let parts = value.split(separator: ":").map(String.init)
+    guard !value.contains("://"), parts.allSatisfy({ $0.hasPrefix("/") || CommandResolver.exists($0) }) else {
+      return []
+    }
+    return parts.filter(CommandResolver.exists).map { absolutePath($0, in: "") }
   }
 
   private static let systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -78,29 +120,39 @@ package struct SuiteCommand {
 
   /// The working directory, and the installations of the program and of its interpreter.
   private var mounts: [String] {
-    let programs = [arguments[0]] + programDirectories.map(Self.interpreter)
-    let installations = programDirectories.map(installation(with:)) + programs.compactMap(installation(of:))
-    return Set([directory] + installations).filter { !Self.visible.contains(where: $0.isWithin) }.sorted()
+    let programs = [arguments[0]] + programDirectories.map { $0 + "/python3" }
+    let installations = programDirectories.map(installation(with:)) + programs.flatMap(Installation.directories)
+    let others = (installations + userPaths).filter { path in
+      !(Self.visible + [directory]).contains(where: path.isWithin) && MachineImage.mounts(showing: [path]) != nil
+    }
+    return Set([directory] + others).sorted()
   }
 
-  /// Returns the installation to which a program's symlinks lead, or nil if there is no such program.
-  private func installation(of program: String) -> String? {
-    guard CommandResolver.exists(program), let resolved = resolvedPath(program) else { return nil }
-    return installation(with: Self.parent(of: resolved))
+  /// Without a scenario, the tests also see the repository, and all that the user's variables name, such as `HOME`.
+  private var userPaths: [String] {
+    guard isAlone else { return [] }
+    let ancestors = sequence(first: directory) { $0 == "/" ? nil : $0.parentPath }
+    let repositories = ancestors.filter { CommandResolver.exists($0 + "/.git") }
+    let named = environment.filter { !Self.sessionVariable.matches($0.key) && $0.key != "PATH" }.values
+    let outside = arguments.dropFirst().filter { $0.hasPrefix("/") || $0.hasPrefix("../") }
+    let linked = FileTree.names(in: directory).compactMap { resolvedPath("\(directory)/\($0)") }
+    return repositories + linked + (named + outside + builtTests + editablePackages).flatMap(Self.paths)
   }
 
-  /// Returns the directory with all the files that the programs in `programDirectory` need.
+  /// The directories that `pip install --editable` has added to the Python of the command.
+  private var editablePackages: [String] {
+    let library = arguments[0].parentPath.parentPath + "/lib"
+    let sites = FileTree.names(in: library).filter { $0.hasPrefix("python") }.map {
+      "\(library)/\($0)/site-packages"
+    }
+    let files = sites.flatMap { site in
+      FileTree.names(in: site).filter { $0.hasSuffix(".pth") }.map { "\(site)/\($0)" }
+    }
+    let lines = files.flatMap { (try? String(contentsOfFile: $0, encoding: .utf8))?.split(separator: "\n") ?? [] }
+    return lines.filter { $0.hasPrefix("/") }.map(String.init)
+  }
+
   private func installation(with programDirectory: String) -> String {
-    guard !programDirectory.isWithin(directory) else { return directory }
-    let prefix = Self.parent(of: programDirectory)
-    // Version managers such as pyenv have scripts in `shims`.
-    let hasPrefix = ["bin", "shims"].contains(programDirectory.pathParts.last)
-    return hasPrefix && prefix != "/" && prefix != environment["HOME"] ? prefix : programDirectory
-  }
-
-  private static func interpreter(in directory: String) -> String { directory + "/python3" }
-
-  private static func parent(of path: String) -> String {
-    URL(fileURLWithPath: path).deletingLastPathComponent().path
+    programDirectory.isWithin(directory) ? directory : Installation.directory(with: programDirectory)
   }
 }

@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 
 /// Upper bounds on the delays that faults add to messages and syncs. The delays of overlapping faults add up, so a
 /// request can stay in flight after the faults end.

@@ -4,7 +4,6 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineRun
 import FaultlineScenarios
-import FaultlineTelemetry
 import FaultlineWorkloads
 
 extension Shrinker {

@@ -36,6 +36,8 @@ package struct RunRow: Hashable, Sendable, Codable {
     self.summary = summary
     // A sweep does not store these fields, so a worker need not send them.
     self.summary.faults = []
+    // These explain only a failure without faults.
+    if summary.faults.contains(where: { !$0.occurrences.isEmpty }) { self.summary.approximations = [] }
     self.summary.incidents = []
     self.summary.tests = []
     self.summary.violations = []

@@ -2,7 +2,6 @@ import FaultlineEngine
 import FaultlineExecutor
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineRunner
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineStorage

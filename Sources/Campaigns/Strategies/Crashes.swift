@@ -5,7 +5,6 @@ import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineRunner
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
@@ -40,8 +39,8 @@ package struct Crashes {
       ScenarioFile(path: file.path, scenario: file.scenario.changed { $0.seed = seed ?? $0.seed })
     }
     try ScenarioFiles.requireUniqueNames(files)
-    for file in files where file.scenario.cluster.program.processes?.isRealTime != false {
-      throw CommandError(.badInput, "\(file.path): only real programs on virtual time have crash points")
+    for file in files where file.scenario.cluster.program.processes == nil {
+      throw CommandError(.badInput, "\(file.path): only real programs have crash points")
     }
   }
 

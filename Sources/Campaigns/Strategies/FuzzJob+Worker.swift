@@ -4,7 +4,6 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineText
 
 /// What a hunt needs to know about its run without faults, besides the summary and the record.
 struct HuntBaseline: Codable {

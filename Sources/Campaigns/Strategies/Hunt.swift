@@ -4,7 +4,6 @@ import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineProcesses
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -79,9 +78,6 @@ private struct HuntTarget {
       isVaried ? (file.scenario.sweep?.points ?? []).map { $0.map(\.text).joined(separator: ", ") } : [""]
     func rejection(_ message: String) -> CommandError { CommandError(.badInput, "\(file.path): \(message)") }
     for scenario in scenarios { try scenario.requireHostSupport(file.path) }
-    guard !scenarios.contains(where: { $0.cluster.program.processes?.isRealTime == true }) else {
-      throw rejection("the processes run in real time, so findings would not be reproducible")
-    }
     points = zip(scenarios, settings).map { HuntPoint($0, settings: $1) }
     guard !points.contains(where: \.lacksWorkload) else {
       throw rejection("the scenario has no client operations for a hunt to check; add a workload")

@@ -49,6 +49,7 @@ package struct RunReport: Codable, Sendable {
       sentence = result.verdict == .inconclusive ? result.inconclusiveReason : sentence
       // The record counts the faults, of which a run can have hundreds.
       summary.faults = []
+      summary.approximations = []
     }
     let group = result.verdict == .violation ? record?.symptoms.first?.id ?? result.groupID : result.groupID
     row = RunRow(summary, fingerprint: group, sentence: sentence, cpuNS: (ProcessorTime.used - cpu).count)

@@ -1,6 +1,5 @@
 import FaultlineArtifacts
 import FaultlineConsole
-import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlineOutcomes
 import FaultlinePrimitives

@@ -4,7 +4,6 @@ import FaultlineConsole
 import FaultlineExecutor
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineRunner
 import FaultlineScenarios
 import FaultlineStore
 

@@ -1,4 +1,3 @@
-import FaultlineConsole
 import FaultlineExecutor
 import FaultlinePrimitives
 import FaultlineRun

@@ -63,9 +63,6 @@ package struct SweepGrid {
     try ScenarioFiles.requireUniqueNames(files.map(\.file))
     for (file, points, unsupported, withProcesses) in files {
       try (unsupported ?? file.scenario).requireHostSupport(file.path)
-      if let reason = file.scenario.cluster.program.processes?.realTimeReason {
-        Terminal.log("warning: \(file.path) runs in real time and is not reproducible, because \(reason)\n")
-      }
       let seeds = try seeds ?? file.scenario.sweep?.seeds ?? ownSeeds(of: file)
       guard seeds.upperBound <= SweepPlan.maxSeed else {
         throw CommandError(

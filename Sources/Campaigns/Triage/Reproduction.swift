@@ -1,8 +1,6 @@
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineScenarios
-import FaultlineText
 
 extension RunResult {
   /// A description of the run's outcome, including any data loss caused by faults.

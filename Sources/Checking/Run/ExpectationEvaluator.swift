@@ -5,7 +5,6 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineTelemetry
 import FaultlineTimeline
 import FaultlineWorkloads
 

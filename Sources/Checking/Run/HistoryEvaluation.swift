@@ -5,7 +5,6 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineTimeline
 import FaultlineWorkloads
 
 /// The results of the workload checker and the transaction isolation checker for a run.

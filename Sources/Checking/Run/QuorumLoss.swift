@@ -1,5 +1,4 @@
 import FaultlineEngine
-import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 

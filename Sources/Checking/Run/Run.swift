@@ -1,7 +1,5 @@
 import FaultlineConsistency
 import FaultlineEngine
-import FaultlineHistories
-import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
@@ -23,6 +21,8 @@ package struct Run: Sendable {
   package var requiredFaults = RequiredFaults.all
   /// False for the runs that confirm another one's violation of `no_harm`.
   private var confirmsHarm = true
+  /// False in the run that tests whether a later date avoids a failure.
+  var triesLaterDate = true
 
   /// The faults that must take effect for a run to pass.
   package enum RequiredFaults: Sendable {
@@ -305,9 +305,7 @@ package struct Run: Sendable {
       files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,
       requiredFaults: requiredFaults, recovery: record,
       usage: processes?.usage ?? [])
-    if let remark = companion?.remark ?? processes?.remark,
-      let first = result.findings.firstIndex(where: { $0.outcome != .passed })
-    {
+    if let remark = companion?.remark, let first = result.findings.firstIndex(where: { $0.outcome != .passed }) {
       result.findings[first].detail += " (\(remark))"
     }
     if let explanation {
@@ -319,6 +317,12 @@ package struct Run: Sendable {
       result.valueNames = processes?.valueNames ?? Set(programs[0].details.map(\.name.description))
     }
     result.tests = processes?.tests ?? []
+    result.writtenFiles = processes?.writtenFiles ?? [:]
+    if triesLaterDate, let (path, validFrom) = processes?.futureCertificate {
+      guard (try? result.excuseCertificate(path, validFrom: validFrom, while: shouldContinue)) != nil else {
+        return nil
+      }
+    }
     guard (try? result.excuseMissingFeatures(while: shouldContinue)) != nil else { return nil }
     result.completeTelemetry(telemetry, healing, study)
     return result

@@ -72,6 +72,7 @@ package struct RunResult: Hashable, Sendable {
   /// The names of the nodes' values, for which a hunt can wait. Empty unless the run has collected feedback.
   package internal(set) var valueNames: Set<String> = []
   var tests: [TestResult] = []
+  package internal(set) var writtenFiles: [String: [UInt8]] = [:]
   /// The anomalies of a history that is not linearizable.
   var registerSymptoms: [Symptom] = []
 
@@ -309,18 +310,44 @@ extension RunResult {
     guard let settings = scenario.cluster.program.settings as? any IncompletelySupported, verdict == .violation
     else { return }
     let features = settings.missingFeatures(affecting: violations.first?.process)
-    guard !features.isEmpty else { return }
-    if let baseline = try scenario.baseline(seed: seed, while: shouldContinue),
-      !baseline.findings.contains(where: { $0.name == Finding.limit })
-    {
-      return
+    guard !features.isEmpty, try baselineHitsLimit(while: shouldContinue) ?? true else { return }
+    excuse("the cause may be that Faultline does not support \(features.joined(separator: "; "))")
+  }
+
+  /// Names a certificate that was not valid yet in a run that did not pass. A violation becomes inconclusive if it
+  /// needs no fault and does not occur at a later date.
+  mutating func excuseCertificate(
+    _ path: String, validFrom: Nanoseconds, while shouldContinue: @escaping () -> Bool
+  )
+    throws(Interrupted)
+  {
+    // The other certificates of a chain may have been issued a little later.
+    let margin = Nanoseconds.seconds(300)
+    let start = validFrom - Nanoseconds(Instant.zero.unixNanoseconds) + margin
+    let cause =
+      "the certificate \(path) is newer than the run's date, unless you set `clocks.start` to \(StartDate.text(start))"
+    var later = Run(scenario.changed { $0.clockStart = start }, seed: seed, telemetry: .off, digests: false)
+    later.triesLaterDate = false
+    if verdict == .violation {
+      var isCause = try baselineHitsLimit(while: shouldContinue)
+      if isCause == nil { isCause = try later.perform(progress: { _ in shouldContinue() }).verdict != .violation }
+      if isCause == true { return excuse(cause) }
     }
+    let decisive = findings.firstIndex { $0.outcome == .violated } ?? findings.lastIndex { $0.outcome != .passed }
+    if let decisive { findings[decisive].detail += " (\(cause))" }
+  }
+
+  /// Returns nil if the scenario has no faults to leave out.
+  private func baselineHitsLimit(while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> Bool? {
+    try scenario.baseline(seed: seed, while: shouldContinue)?.findings.contains { $0.name == Finding.limit }
+  }
+
+  private mutating func excuse(_ cause: String) {
     let failure = violations.first?.detail ?? findings.first { $0.outcome == .violated }?.detail ?? "the run failed"
-    let detail = "the cause may be that Faultline does not support \(features.joined(separator: "; ")): \(failure)"
     let others = findings.filter { $0.outcome != .violated || $0.name == Finding.test }.map {
       $0.outcome == .violated ? Finding(inconclusive: $0.name, $0.detail) : $0
     }
-    findings = [Finding(inconclusive: Finding.limit, detail)] + others
+    findings = [Finding(inconclusive: Finding.limit, "\(cause): \(failure)")] + others
     violations = []
   }
 }

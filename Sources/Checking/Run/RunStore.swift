@@ -46,12 +46,15 @@ package struct RunStore: Sendable {
     "\(root)/\(scenario)/\(seed)-\(digest.prefix(8))"
   }
 
+  /// The subdirectory of a run for the files that its tests wrote.
+  package static let writtenDirectory = "written"
   /// The names of the files that runs write, without `.gz`.
   private static let ownNames: Set = [
     "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
     TapeFile.name,
     "scenario.yaml",
     "linearizability.json", "linearizability.txt", "anomaly.json", "anomaly.txt", "report.html", "output.log",
+    writtenDirectory,
   ]
 
   private static func isOwn(_ name: String) -> Bool {
@@ -87,8 +90,11 @@ package struct RunStore: Sendable {
 
   private func write(_ file: File, into directory: String) throws(WriteError) {
     let path = "\(directory)/\(file.name)"
+    let url = URL(fileURLWithPath: path)
     do {
-      try Data(file.bytes).write(to: URL(fileURLWithPath: path))
+      try FileManager.default.createDirectory(
+        at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
+      try Data(file.bytes).write(to: url)
     } catch {
       throw failure(path, "cannot write the file")
     }

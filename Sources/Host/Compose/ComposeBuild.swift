@@ -12,7 +12,6 @@ struct ComposeBuild {
   private static let builderVariable = "FAULTLINE_BUILDER"
   /// The keys that a build may fail without, but that would give it access to the host.
   private static let unsafeKeys = ["additional_contexts", "entitlements", "privileged", "secrets", "ssh"]
-  private static let supportedKeys = ["context", "dockerfile", "dockerfile_inline", "args", "target"]
 
   private let service: ComposeFile.Service
   private let section: Field
@@ -77,7 +76,6 @@ struct ComposeBuild {
     defer { try? FileManager.default.removeItem(atPath: scratch) }
     let recipe = try recipe(
       context: file.paths.hostPath(context), scratch: scratch, variables: file.variables.values)
-    file.warnings.ignore(keysOf: section, "build.", besides: Self.supportedKeys, in: service.name)
     if isatty(STDERR_FILENO) == 1 {
       FileHandle.standardError.write(Data("Building the image of \(quoted(service.name)).\n".utf8))
     }

@@ -9,7 +9,7 @@ extension ComposeFile {
     var pairs: [String] = []
     for port in service.field.given("ports")?.elements ?? [] {
       var text: String
-      if let target = port.inner("target") {
+      if let target = port.given("target") {
         text = try [port.given("published"), target].compactMap(\.self).map(Format<String>.text.read).joined(
           separator: ":")
         text += try port.given("protocol").map(Format<String>.text.read).map { "/" + $0 } ?? ""
@@ -94,7 +94,9 @@ extension ComposeFile {
       let consequence = "is replaced by one address and localhost for all services with this mode"
       if mode == "host" { warnings.replace("network_mode: host", field, in: service.name, by: consequence) }
     } else if owner.name == service.name {
-      if mode == "none" { warnings.replace("network_mode: none", field, in: service.name, by: "has no effect") }
+      if mode != "bridge" {
+        warnings.replace("network_mode: \(mode)", field, in: service.name, by: "has no effect")
+      }
       return
     }
     guard let node = owner.nodes.first, node != service.nodes[replica - 1] else { return }

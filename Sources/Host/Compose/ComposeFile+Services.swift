@@ -4,14 +4,6 @@ import FaultlineScenarioLanguage
 import FaultlineSystem
 
 extension ComposeFile {
-  /// The supported service keys. `init` and `expose` need no translation, because every machine has an init process
-  /// and all ports are open.
-  private static let supportedKeys = """
-    image build command entrypoint environment env_file user working_dir hostname container_name volumes tmpfs configs secrets \
-    network_mode stop_signal \
-    healthcheck depends_on restart networks links deploy scale profiles labels init expose ports sysctls
-    """.split(separator: " ").map(String.init)
-
   /// Returns the `server` section for one replica of a service.
   mutating func server(for service: Service, replica: Int, images: Field?) throws(ScenarioError) -> Tree {
     let field = service.field
@@ -20,18 +12,14 @@ extension ComposeFile {
     where key != "x-faultline" && nearest(to: key, among: ["x-faultline"]) != nil {
       throw inner.keyError("unknown key; did you mean 'x-faultline'?")
     }
-    if let mode = field.inner("deploy")?.inner("mode"), (try? mode.text(""))?.hasSuffix("job") == true {
-      warnings.ignore("deploy.mode", mode, in: service.name)
-    }
-    warnings.ignore(keysOf: field, "", besides: Self.supportedKeys, in: service.name)
-    warnings.ignore(
-      keysOf: field.inner("deploy"), "deploy.", besides: ["replicas", "mode", "restart_policy"], in: service.name)
+    field.given("deploy")?.accept("mode", ifEqualTo: "replicated")
     var keys = ["depends_on": try dependencies(of: service), "ports": try publishedPorts(of: service)]
     keys["sysctls"] = try sysctls(of: service)
     try addNames(of: service, replica: replica, to: &keys)
     try shareNetwork(of: service, replica: replica, in: &keys)
     if let toxiproxy = try toxiproxy(of: service), images?.inner(service.name) == nil {
       keys["toxiproxy"] = toxiproxy
+      warnings.ignoreUnconsumed(below: field, in: service.name)
       return Tree(keys, at: location)
     }
     keys["image"] = try image(of: service, images)
@@ -59,6 +47,7 @@ extension ComposeFile {
     let mounts = try ComposeMounts(of: service, in: &self)
     keys["volumes"] = Tree(location: location, content: .list(mounts.volumes))
     keys["tmpfs"] = Tree(mounts.temporary, at: location)
+    warnings.ignoreUnconsumed(below: field, in: service.name)
     keys["unsupported"] = Tree(warnings.missingFeatures(of: service.name), at: location)
     var server = Tree(keys, at: location)
     guard let own = field.inner("x-faultline") else { return server }
@@ -86,9 +75,8 @@ extension ComposeFile {
   }
 
   private mutating func restartPolicy(of service: Service) throws(ScenarioError) -> Tree {
-    let policy = service.field.inner("deploy")?.inner("restart_policy")
-    warnings.ignore(keysOf: policy, "deploy.restart_policy.", besides: ["condition"], in: service.name)
-    guard let field = policy?.inner("condition") ?? service.field.given("restart") else {
+    let policy = service.field.given("deploy")?.given("restart_policy")
+    guard let field = policy?.given("condition") ?? service.field.given("restart") else {
       return Tree(policy == nil ? "finish" : "restart", at: service.field.value.location)
     }
     let expected = "no, always, on-failure or unless-stopped"
@@ -106,8 +94,8 @@ extension ComposeFile {
     let field = service.field
     var values: [String: String] = [:]
     for file in field.given("env_file")?.elements ?? [] {
-      let path = try paths.hostPath(file.inner("path") ?? file)
-      guard CommandResolver.exists(path) || file.inner("required")?.isFalse != true else { continue }
+      let path = try paths.hostPath(file.given("path") ?? file)
+      guard file.given("required")?.isFalse != true || CommandResolver.exists(path) else { continue }
       values.merge(try variables.references(inFile: path)) { $1 }
       // A run reads the file again, but without the variables that only an included project has.
       var main = variables
@@ -140,17 +128,16 @@ extension ComposeFile {
     }
     var conditions: [String: Tree] = [:]
     for (name, value) in awaited.sorted(by: { $0.key < $1.key }) {
-      let terms = field.element(value)
-      warnings.ignore(keysOf: terms, "depends_on.", besides: ["condition", "required"], in: service.name)
+      let terms = field.inner(name) ?? field.element(value)
       guard let other = services.first(where: { $0.name == name }) else {
         throw terms.error(
           "there is no service \(quoted(name))" + suggestion(for: name, among: services.map(\.name)))
       }
-      if other.nodes.isEmpty, terms.inner("required")?.isFalse != true {
+      if terms.given("required")?.isFalse != true, other.nodes.isEmpty {
         warnings.replace(
           "depends_on.\(name)", terms, in: service.name, by: "has no effect, because \(name) does not start")
       }
-      let condition = try terms.inner("condition")?.word(of: words.keys.sorted())
+      let condition = try terms.given("condition")?.word(of: words.keys.sorted())
       for node in other.nodes { conditions[node] = Tree(words[condition ?? ""] ?? "started", at: value.location) }
     }
     return Tree(conditions, at: field.value.location)
@@ -159,14 +146,13 @@ extension ComposeFile {
   private func disablesHealthCheck(_ service: Service) throws(ScenarioError) -> Bool {
     guard let check = service.field.given("healthcheck") else { return false }
     let kind = try check.given("test")?.texts().first.map(variables.revealed)
-    return kind == "NONE" || check.given("disable")?.isFalse == false
+    return check.given("disable")?.isFalse == false || kind == "NONE"
   }
 
   /// Translates the health check of a Compose service. The translated check runs more often than the Compose file
   /// specifies, so that even a short run can observe the service recovering.
   private mutating func health(of service: Service) throws(ScenarioError) -> Tree? {
     guard let check = service.field.given("healthcheck"), try !disablesHealthCheck(service) else { return nil }
-    warnings.ignore(keysOf: check, "healthcheck.", besides: ["test", "disable", "timeout"], in: service.name)
     guard let test = check.given("test") else { return nil }
     var words = try test.texts()
     if case .text = test.value.content { words.insert("CMD-SHELL", at: 0) }
@@ -176,7 +162,7 @@ extension ComposeFile {
     default: throw test.mismatch(expected: "a string, or a list that begins with CMD, CMD-SHELL or NONE")
     }
     var keys = ["command": Tree(words, at: test.value.location)]
-    if let timeout = check.inner("timeout") {
+    if let timeout = check.given("timeout") {
       let time = (try? timeout.positiveDuration()) ?? .seconds(60)
       if time <= .seconds(5) {
         keys["timeout"] = timeout.value
@@ -192,12 +178,15 @@ extension ComposeFile {
   {
     let container = "\(project)-\(service.name)-\(replica)".replacing(/[^A-Za-z0-9_.-]/, with: "").prefix(64)
     var aliases = try [service.name] + (service.field.given("container_name")?.texts() ?? [String(container)])
-    for (_, network) in service.field.inner("networks")?.entries ?? [] {
+    let networks = service.field.given("networks")
+    for (_, network) in networks?.entries ?? [] {
       aliases += try network.given("aliases")?.texts() ?? []
-      let used = keys["address"] == nil ? ["aliases", "ipv4_address"] : ["aliases"]
-      warnings.ignore(keysOf: network, "networks.", besides: used, in: service.name)
       keys["address"] = keys["address"] ?? network.given("ipv4_address")?.value
     }
+    // Docker also resolves each name with the name of a network as its domain.
+    let joined = try networks.map { field throws(ScenarioError) in Array(try field.pairs().keys) } ?? ["default"]
+    let qualified = joined.flatMap { key in aliases.map { "\($0).\(engineName(of: key, in: "networks"))" } }
+    aliases += qualified.filter { $0.wholeMatch(of: /[A-Za-z0-9_.-]{1,64}/) != nil }
     for other in services {
       let links = try other.field.given("links")?.texts() ?? []
       aliases += links.filter { $0.hasPrefix(service.name + ":") }.map {
@@ -206,12 +195,10 @@ extension ComposeFile {
     }
     keys["aliases"] = Tree(Set(aliases).subtracting(service.nodes).sorted(), at: service.field.value.location)
   }
-
 }
 
 /// Accessors for Compose values, most of which have several syntactic forms.
 extension Field {
-  func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNull ? nil : $0 } }
   var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
 
   func texts() throws(ScenarioError) -> [String] { try elements.map(Format<String>.text.read) }

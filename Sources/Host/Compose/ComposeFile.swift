@@ -37,11 +37,6 @@ struct ComposeFile {
       throw ScenarioError(at: tree.location, "the Compose file has no key 'services'; it is required")
     }
     try readServices(services)
-    for (name, field) in top("networks")?.entries ?? [] {
-      let isBridge = (try? field.inner("driver")?.text("")) == "bridge"
-      warnings.ignore(
-        keysOf: field, "networks.", besides: ["name", "labels"] + (isBridge ? ["driver"] : []), in: name)
-    }
   }
 
   func top(_ key: String) -> Field? {
@@ -55,14 +50,21 @@ struct ComposeFile {
     return scopes.main.values["COMPOSE_PROJECT_NAME"] ?? (try? top("name")?.text("")) ?? name ?? ""
   }
 
+  /// Returns the name that Docker gives to the entry `key` of the top-level `volumes` or `networks`.
+  func engineName(of key: String, in section: String) -> String {
+    let definition = top(section)?.inner(key)
+    let isExternal = definition?.inner("external")?.isFalse == false
+    return (try? definition?.given("name")?.text("")) ?? (isExternal ? key : "\(project)_\(key)")
+  }
+
   private mutating func readServices(_ all: Field) throws(ScenarioError) {
     let active = (variables.values["COMPOSE_PROFILES"] ?? "").split(separator: ",").map(String.init)
     for (name, given) in all.entries ?? [] {
       var service = Service(name: name, field: given)
       guard service.field.entries != nil else { throw given.mismatch(expected: "a map with `image`") }
-      let profiles = try service.field.inner("profiles")?.texts() ?? []
+      let profiles = try service.field.given("profiles")?.texts() ?? []
       var count = profiles.isEmpty || profiles.contains(where: active.contains) ? 1 : 0
-      if count == 1, let replicas = service.field.inner("deploy")?.inner("replicas") ?? service.field.inner("scale")
+      if count == 1, let replicas = service.field.given("deploy")?.given("replicas") ?? service.field.given("scale")
       {
         count = Int(try replicas.text("a number")) ?? -1
         guard (0...250).contains(count) else { throw replicas.mismatch(expected: "a whole number from 0 to 250") }
@@ -118,6 +120,11 @@ struct ComposeFile {
         nodes.append(Tree(["name": Tree(node, at: server.location), "server": server], at: server.location))
       }
     }
+    for (name, network) in top("networks")?.entries ?? [] {
+      network.accept("driver", ifEqualTo: "bridge")
+      warnings.ignoreUnconsumed(below: network, ["networks"], in: name)
+    }
+    for (name, model) in top("models")?.entries ?? [] { warnings.ignore("models", model, in: name) }
     var shared = ["directory": directory, "notes": Tree(notes, at: location)]
     shared["client"] = additions.whole.inner("client")?.value
     let cluster = [

@@ -5,6 +5,12 @@ import FaultlineSystem
 /// Lets the scenario reader read Compose files.
 package enum ComposeImporter: ComposeImporting {
   package static func translate(_ tree: inout Tree, settings: Settings) throws(ScenarioError) -> Settings {
+    try ConsumedKeys.$current.withValue(ConsumedKeys()) {
+      Result { () throws(ScenarioError) in try translateFiles(&tree, settings: settings) }
+    }.get()
+  }
+
+  private static func translateFiles(_ tree: inout Tree, settings: Settings) throws(ScenarioError) -> Settings {
     var own = Tree([:], at: tree.location)
     var directory = Tree(".", at: tree.location)
     var chosen = tree.isCompose ? own : tree

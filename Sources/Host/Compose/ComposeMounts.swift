@@ -12,7 +12,7 @@ struct ComposeMounts {
     var options: [String] = []
 
     init(_ field: Field) throws(ScenarioError) {
-      guard let target = try field.inner("target")?.text("a path") else {
+      guard let target = try field.given("target")?.text("a path") else {
         var parts = try field.text("SOURCE:TARGET, or a map with `target`").split(separator: ":").map(String.init)
         if parts.count > 2 || parts.count == 2 && parts[1] == "ro" {
           options = parts.removeLast().split(separator: ",").map(String.init).filter(["ro", "nocopy"].contains)
@@ -27,10 +27,10 @@ struct ComposeMounts {
       self.target = target
       source = try field.given("source")?.text("a path or the name of a volume") ?? ""
       if try field.given("type")?.text("a type") == "bind", !isHostPath { source = "./" + source }
-      let subpath = try field.inner("volume")?.given("subpath")?.text("a path")
+      let subpath = try field.given("volume")?.given("subpath")?.text("a path")
       if let subpath, !source.isEmpty { source += "/" + subpath.pathParts.joined(separator: "/") }
       if field.given("read_only")?.isFalse == false { options.append("ro") }
-      if subpath != nil || field.inner("volume")?.given("nocopy")?.isFalse == false { options.append("nocopy") }
+      if field.given("volume")?.given("nocopy")?.isFalse == false || subpath != nil { options.append("nocopy") }
     }
 
     var isHostPath: Bool { [".", "/", "~"].contains(where: source.hasPrefix) }
@@ -80,8 +80,6 @@ struct ComposeMounts {
 
   private mutating func addVolume(_ entry: Field, _ file: inout ComposeFile) throws(ScenarioError) {
     var mount = try Mount(entry)
-    let keys = ["type", "source", "target", "read_only", "volume"]
-    file.warnings.ignore(keysOf: entry, "volumes.", besides: keys, in: service.name)
     let type = try entry.given("type")?.text("a type") ?? "volume"
     guard type != "tmpfs" else { return addTemporary(mount.target, entry, &file) }
     guard ["volume", "bind"].contains(type) else {
@@ -94,9 +92,12 @@ struct ComposeMounts {
     if mount.isHostPath {
       resolveHostPath(of: &mount, entry, &file)
     } else if let name = mount.source.pathParts.first, let definition = file.top("volumes")?.inner(name) {
-      let isLocal = (try? definition.inner("driver")?.text("")) == "local"
-      let used = ["name", "labels"] + (isLocal ? ["driver"] : [])
-      file.warnings.ignore(keysOf: definition, "volumes.", besides: used, in: service.name)
+      // Entries with the same name in Docker are one volume.
+      let engineName = file.engineName(of: name, in: "volumes")
+      let first = file.top("volumes")?.entries?.first { file.engineName(of: $0.key, in: "volumes") == engineName }
+      mount.source = (first?.key ?? name) + mount.source.dropFirst(name.count)
+      definition.accept("driver", ifEqualTo: "local")
+      file.warnings.ignoreUnconsumed(below: definition, ["volumes"], in: service.name)
     }
     volumes.append(Tree(mount.text, at: entry.value.location))
   }
@@ -147,21 +148,17 @@ struct ComposeMounts {
   private mutating func addFile(_ entry: Field, of kind: String, in directory: String, _ file: inout ComposeFile)
     throws(ScenarioError)
   {
-    let name = try (entry.inner("source") ?? entry).text("a name")
+    let name = try (entry.given("source") ?? entry).text("a name")
     guard let definition = file.top(kind)?.inner(name) else {
       throw entry.error("found \(quoted(name)); expected a name that the top-level `\(kind)` defines")
     }
     var target = try entry.given("target")?.text("a path") ?? name
     if !target.hasPrefix("/") { target = directory + target }
     guard canMount(at: target, entry, &file) else { return }
-    let source = definition.given("file")
-    // As in Docker, a file of the host keeps its own permissions.
-    let used = ["source", "target"] + (source == nil ? ["mode"] : [])
-    file.warnings.ignore(keysOf: entry, kind + ".", besides: used, in: service.name)
-    file.warnings.ignore(
-      keysOf: definition, kind + ".", besides: ["name", "labels", "file", "content", "environment"],
-      in: service.name)
-    guard let source else { return try addFile(content(of: definition, usedAt: entry, &file), at: target, entry) }
+    defer { file.warnings.ignoreUnconsumed(below: definition, [kind], in: service.name) }
+    guard let source = definition.given("file") else {
+      return try addFile(content(of: definition, usedAt: entry, &file), at: target, entry)
+    }
     let written = try source.text("a path")
     let path = file.paths.absolute(written, at: source.value.location)
     guard Self.isGranted(path) else {

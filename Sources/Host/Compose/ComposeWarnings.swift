@@ -10,8 +10,13 @@ struct ComposeWarnings {
     cap_add cgroup device_cgroup_rules devices dns dns_opt dns_search domainname external_links extra_hosts gpus \
     group_add ipc mac_address models pid post_start pre_start pre_stop privileged runtime stdin_open tty ulimits \
     use_api_socket userns_mode uts volumes_from networks.ipv4_address networks.ipv6_address networks.link_local_ips \
-    networks.mac_address networks.interface_name volumes.driver volumes.driver_opts volumes.external
+    networks.mac_address networks.interface_name volumes.driver volumes.driver_opts volumes.external \
+    env_file.format
     """.split(separator: " ").map(String.init))
+  /// Every machine has an init process, all ports are open, and a service cannot see labels.
+  private static let keysWithoutTranslation = ["init", "expose", "labels"]
+  /// The maps whose keys the user chooses.
+  private static let mapsOfNames = ["args", "depends_on", "environment", "networks", "sysctls"]
 
   private let directory: String
   /// The ignored keys, each with the places that use it.
@@ -37,9 +42,19 @@ struct ComposeWarnings {
     }
   }
 
-  mutating func ignore(keysOf field: Field?, _ prefix: String, besides used: [String], in owner: String) {
-    for (key, inner) in field?.entries ?? [] where !used.contains(key) && !key.hasPrefix("x-") {
-      ignore(prefix + key, inner, in: owner)
+  /// Records the keys at any depth below `field` that the translation has not consumed.
+  ///
+  /// - Parameter path: the keys that lead to `field`, without names that the user has chosen.
+  mutating func ignoreUnconsumed(below field: Field, _ path: [String] = [], in owner: String) {
+    for (key, inner) in field.elements.flatMap({ $0.entries ?? [] }) where !inner.value.isNull {
+      let name = (path + [key]).joined(separator: ".")
+      guard !key.hasPrefix("x-"), !Self.keysWithoutTranslation.contains(name) else { continue }
+      guard ConsumedKeys.current?.contains(inner) == true else {
+        ignore(name, inner, in: owner)
+        continue
+      }
+      let values = Self.mapsOfNames.contains(key) ? (inner.entries ?? []).map(\.field) : [inner]
+      for value in values { ignoreUnconsumed(below: value, path + [key], in: owner) }
     }
   }
 

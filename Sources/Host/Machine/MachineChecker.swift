@@ -1,11 +1,13 @@
 import FaultlineEngine
 import FaultlineIncidents
 import FaultlineNode
+import FaultlineObservation
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineTimeline
 
 /// Checks that the processes start and keep running. The workload checks the client history separately.
 package struct MachineChecker: ProgramChecker {
@@ -16,9 +18,9 @@ package struct MachineChecker: ProgramChecker {
   private var maelstrom: MaelstromObserver?
   /// The names of the servers whose setup command is running, keyed by process index.
   private var settingUp: [Int: String] = [:]
-  private var ledger = ObservationCollector()
+  private var collector = ObservationCollector()
   /// The hosts that synced data outside their simulated disks, where a power loss cannot affect it.
-  private var hostsWithOffDiskData: [(host: MachineHost, sentence: String)] = []
+  private var hostsWithOffDiskData: [(host: ClusterHost, sentence: String)] = []
   private var readyAt: Instant?
   /// The node that most recently claimed leadership. `claims` holds the epoch of each node's last claim.
   private var leader: Int?
@@ -26,8 +28,8 @@ package struct MachineChecker: ProgramChecker {
   /// The nodes that claim leadership now. It is kept only for a hunt.
   private var leaders: Set<Int> = []
   /// An arbitrary host, used to access the state that all hosts share.
-  private var host: MachineHost?
-  private var startedHosts: [MachineHost] = []
+  private var host: ClusterHost?
+  private var startedHosts: [ClusterHost] = []
   /// Nil unless the scenario has a `membership`.
   var groupRecorder: GroupRecorder?
   /// Nil unless the scenario has services.
@@ -46,7 +48,8 @@ package struct MachineChecker: ProgramChecker {
     _ input: Input<Watched>, effects: borrowing Effects<Watched>, program: borrowing Watched, process: Int,
     at now: Instant
   ) {
-    let host = program.host
+    let host = program.host.node
+    let step = program.host.lastStep
     self.host = host
     if case .started = input, !startedHosts.contains(where: { $0 === host }) { startedHosts.append(host) }
     if readyAt == nil, host.lifecycle.isReady { readyAt = now }
@@ -59,42 +62,60 @@ package struct MachineChecker: ProgramChecker {
     for violation in groupRecorder?.takeViolations() ?? [] {
       report.violate(violation.invariant, on: violation.process, at: now, violation.detail)
     }
-    ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
+    collector.take(host.observations, of: host.context, at: now, &report)
+    record(exchange(&host.events, with: ServerEvents()), of: host, at: now)
     if callLog != nil { logCalls(input, effects, on: host, at: now) }
     if host.configuration.telemetry.capturesPackets { capture(effects, at: now) }
-    for var point in exchange(&host.observer.crashPoints, with: []) {
+    for var point in exchange(&host.context.observer.crashPoints, with: []) {
       point.at = .zero + (now - (readyAt ?? now))
       report.crashPoints.append(point)
     }
-    report.observations += exchange(&host.observer.observations, with: []).map {
+    report.observations += exchange(&host.context.observer.observations, with: []).map {
       ProcessObservation($0, on: process, at: now)
     }
-    if let probes = host.observer.probes { report.files = probes.files }
-    if host.role is ServerNode { settingUp[process] = host.diskCondition.hasEverBeenSetUp ? nil : host.name }
-    report.startedFiles.formUnion(host.lastStep.startedFiles)
-    for (process, sentence) in host.lastStep.approximations {
+    if let probes = host.context.observer.probes { report.files = probes.files }
+    if host.server != nil { settingUp[process] = host.diskCondition.hasEverBeenSetUp ? nil : host.name }
+    report.startedFiles.formUnion(step.startedFiles)
+    for (process, sentence) in step.approximations {
       report.note(approximation: sentence, by: process, on: host.name)
       if sentence.hasPrefix(VirtualMachine.syncOutsideDiskPrefix) { hostsWithOffDiskData.append((host, sentence)) }
     }
-    if report.nondeterminismReason == nil, let nondeterminism = host.nondeterminism {
+    if report.nondeterminismReason == nil, let nondeterminism = program.host.nondeterminism {
       report.nondeterminismReason = "\(host.name) \(nondeterminism)"
     }
-    if report.remark == nil, host.lastStep.failure == nil, host.output.recent.hasRejectedCertificate {
-      report.remark =
-        "\(host.name) logged that a certificate is not yet valid; set the run's date with `clocks.start`"
+    for (path, start) in step.futureCertificates where start > report.futureCertificate?.validFrom ?? .zero {
+      report.futureCertificate = (host.context.secrets.sanitized(path), start)
     }
-    if let failure = host.lastStep.failure { record(failure, of: process, at: now) }
+    if let failure = step.failure { record(failure, of: process, at: now) }
     checkExits(at: now, isAtEnd: false)
     if let failure = host.lifecycle.failure { report.giveUp(failure) }
     maelstrom?.observe(input, effects, host, at: now, &report)
   }
 
+  private mutating func record(_ events: ServerEvents, of host: ClusterHost, at now: Instant) {
+    for result in events.health where host.history.hasServed {
+      let attempt = Attempt(
+        healthCheckOf: host.index, during: (now - result.duration)..<now, failure: result.failure)
+      report.healthChecks.append(attempt)
+      host.ledger.add(healthCheck: attempt)
+    }
+    let uptime = now - host.history.serverStartedAt
+    if let (reason, detail, clues) = events.exit {
+      report.exits.append(
+        ProcessExit(process: host.index, at: now, uptime: uptime, reason: reason, detail: detail, clues: clues))
+    }
+    if let detail = events.finish {
+      report.finished.append(
+        ProcessExit(process: host.index, at: now, uptime: uptime, reason: .workDone, detail: detail))
+    }
+  }
+
   private mutating func record(_ failure: ProcessFailure, of process: Int, at now: Instant) {
     guard let host else { return }
-    let detail = "\(host.cluster.names[process]) \(host.secrets.sanitized(failure.detail))"
+    let detail = "\(host.cluster.names[process]) \(host.context.secrets.sanitized(failure.detail))"
     switch failure.cause {
     case .program(let invariant):
-      let clues = failure.clues.map { $0.mappingText(host.secrets.sanitized) }
+      let clues = failure.clues.map { $0.mappingText(host.context.secrets.sanitized) }
       report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail, clues: clues)
     case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
     case .limit(let limit): report.hit(limit: limit, at: now, detail)
@@ -108,8 +129,8 @@ package struct MachineChecker: ProgramChecker {
     if let exit = membership.takeUnexplainedExit(isAtEnd: isAtEnd) { record(exit.failure, of: exit.node, at: now) }
   }
 
-  private mutating func observeServer(_ input: Input<Watched>, on host: MachineHost, at now: Instant) {
-    let hasStarted = if case .started = input { true } else { host.stepObservations.hasStartedServer }
+  private mutating func observeServer(_ input: Input<Watched>, on host: ClusterHost, at now: Instant) {
+    let hasStarted = if case .started = input { true } else { host.events.hasStarted }
     if hasStarted {
       host.history.recordServerStart(at: now, clusterReadyAt: readyAt)
       // A periodic job would turn every write into a read.
@@ -117,19 +138,19 @@ package struct MachineChecker: ProgramChecker {
       if !isJob { host.ledger.witness?.observeServerStart(at: now) }
       report.serverStarts[host.index] = now
     }
-    let leads = host.role?.status.has(0) == true
+    let leads = host.status.has(0)
     if host.configuration.recordsObservations, leads != leaders.contains(host.index) {
       leaders.formSymmetricDifference([host.index])
-      host.observer.observations.append(.leads(leads))
+      host.context.observer.observations.append(.leads(leads))
     }
-    guard leads, let status = host.role?.status else { return }
+    guard leads, case let status = host.status else { return }
     guard claims.updateValue(status.epoch, forKey: host.index) != status.epoch else { return }
     if readyAt != nil, leader != nil, leader != host.index { report.failovers += 1 }
     leader = host.index
   }
 
   private func observeClient(
-    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
+    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: ClusterHost, at now: Instant
   ) {
     if case .request(let request, let operation) = input {
       host.ledger.begin(operation, request, by: host.index, at: now)
@@ -146,16 +167,16 @@ package struct MachineChecker: ProgramChecker {
   }
 
   private mutating func logCalls(
-    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
+    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: ClusterHost, at now: Instant
   ) {
     if case .message(.packet(let message), _) = input {
-      callLog?.observe(received: message.packet, by: host, at: now)
+      callLog?.observe(received: message.packet, by: host.context, at: now)
     }
     effects.items.forEachBorrowed { effect in
       guard case .send(.packet(let message), _, _, _) = effect else { return }
-      callLog?.observe(sent: message.packet, by: host, at: now)
+      callLog?.observe(sent: message.packet, by: host.context, at: now)
     }
-    if case .timerFired = input { callLog?.observeTimeouts(on: host, at: now) }
+    if case .timerFired = input { callLog?.observeTimeouts(on: host.context, at: now) }
   }
 
   private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
@@ -181,7 +202,7 @@ package struct MachineChecker: ProgramChecker {
     if let host, host.lifecycle.isReady,
       let reason = host.lifecycle.membership?.inconclusiveReason ?? host.lifecycle.healing?.inconclusiveReason
     {
-      report.inconclusiveReasons.append(host.secrets.sanitized(reason))
+      report.inconclusiveReasons.append(host.context.secrets.sanitized(reason))
     }
     if let settings = serviceSettings, let log = callLog, let host, let readyAt {
       report.calls = log.calls
@@ -192,17 +213,21 @@ package struct MachineChecker: ProgramChecker {
     report.valueNames = host?.configuration.monitor.missing.reported ?? []
     report.invariants = host?.configuration.monitor.results ?? [:]
     report.inconclusiveReasons += host?.configuration.monitor.missing.inconclusiveReasons ?? []
-    report.usage = startedHosts.flatMap { $0.finishUsage() }
+    report.usage = startedHosts.flatMap {
+      $0.context.processes.finishUsage(of: $0.name, isClient: $0.index >= $0.cluster.nodes)
+    }
     report.tests = host?.lifecycle.suite?.results
+    report.writtenFiles = host?.lifecycle.suite?.writtenFiles ?? [:]
     if let host {
-      report.inconclusiveReasons += (host.lifecycle.suite?.inconclusiveReasons ?? []).map(host.secrets.sanitized)
+      report.inconclusiveReasons += (host.lifecycle.suite?.inconclusiveReasons ?? []).map(
+        host.context.secrets.sanitized)
     }
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host {
       report.unreachedTriggers = host.configuration.triggers.inconclusiveReasons { host.cluster.names[$0.index] }
     }
     report.inconclusiveReasons +=
-      (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons
+      (maelstrom?.inconclusiveReasons(at: end) ?? []) + collector.inconclusiveReasons
       + (host?.lifecycle.inconclusiveReasons ?? [])
     report.inconclusiveReasons += host?.lifecycle.volumes.inconclusiveReasons ?? []
     if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.history.hasLostPower) {
@@ -228,13 +253,14 @@ package struct MachineChecker: ProgramChecker {
     let phases = system.phases
     let control = system.hosts[0].lifecycle.control
     let requestedFaults = system.hosts[0].lifecycle.suite?.faults
-    let sharedNetworks = system.hosts.filter { $0.sharedNetwork?.owner === $0 }.compactMap(\.sharedNetwork)
+    let sharedNetworks = system.hosts.map(\.context.interface).filter { $0.shared?.owner === $0 }.compactMap(
+      \.shared)
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
       phases.observeFaults(simulation.faultCount, at: simulation.now)
       if simulation.isDisturbed { system.hosts[0].configuration.monitor.observeFault() }
       control.advance(&simulation, system.hosts)
-      requestedFaults?.advance(&simulation, system.hosts)
+      requestedFaults?.advance(&simulation) { system.hosts[$0].obstacle }
       for network in sharedNetworks { network.advance(&simulation) }
       let isAtEnd = stop == .reached && simulation.now == simulation.end
       if isAtEnd || stop == .budget && phases.hasNewCompletions { phases.advance(&simulation) }

@@ -1,117 +1,65 @@
+import FaultlineClients
 import FaultlineEngine
-import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
-import FaultlineSockets
+import FaultlineRuntime
 import FaultlineStorage
 import FaultlineSystem
-import FaultlineTelemetry
 
-/// A simulated host with its disk and sockets, which persists across incarnations. Only the simulation thread
-/// accesses it.
+/// Steps one host for the simulation: it starts and ends the host's incarnations, runs its processes, and turns what
+/// they did into effects. Only the simulation thread accesses it.
 ///
 /// A crash terminates the processes but preserves their writes. Only a power loss can discard unsynced data.
 final class MachineHost: @unchecked Sendable {
+  enum Kind {
+    /// An isolated machine with its own file system, user and network. The closure builds the image for a program.
+    case isolated((ServerSettings.Program) throws -> MachineImage)
+    /// A host whose processes share the file system and network of the physical machine.
+    case shared(ScratchDirectory)
+    /// A host whose role is fully simulated and starts no process.
+    case simulated
+  }
+
+  /// What the machine reported in one step, for the checker.
+  struct StepResult {
+    var failure: ProcessFailure?
+    var startedFiles: [String] = []
+    var approximations: [(process: String, sentence: String)] = []
+    var futureCertificates: [(path: String, validFrom: Nanoseconds)] = []
+  }
+
   private static let timer = TimerID(0)
 
-  let index: Int
-  let network: MachineNetwork
   let kind: Kind
-  private(set) var image: MachineImage?
-  let observer: MachineObserver
-  let configuration: HostConfiguration
-  let lifecycle: ClusterLifecycle
-  /// The values of placeholders, with the addresses that the nodes had at this host's last start.
-  private(set) var placeholders: [String: String]
-
-  /// The machine that runs the processes, or nil before the first start. It is created lazily, so that it is
-  /// created on the simulation thread.
-  private(set) var machine: (any HostedMachine)?
-  private(set) var virtual: VirtualMachine?
-  /// The role of the current incarnation, or nil while the host is down.
-  private(set) var role: (any HostRole)?
-  /// The background tasks of the current incarnation.
-  private var tasks: [any HostTask] = []
-  /// The program settings of the host's most recent role. Background tasks run their commands with these settings.
-  private(set) var program = ServerSettings.Program()
-  /// The health check of `program`, which is too slow to compute in every step.
-  private(set) var health: ServerSettings.Program.Health?
-  /// Whether the host starts only to run a user's inspection command, without running its usual server or client.
-  private var isInspectionOnly = false
-  private(set) var faults = HostState()
-  /// The recovery probe that this host's client sends in its next step, if any.
-  private var probe: Probe?
-  /// The number of operations that this host's client has chosen itself.
-  var operations: UInt64 = 0
-  /// The most recent error from a task's command.
-  var lastError: String?
-
-  var history = HostHistory()
-  var diskCondition = DiskCondition()
-  var schedule = HostSchedule()
-  var output = HostOutput()
-  var seeds = ProcessSeeds(incarnationSeed: 0)
-  var orders = ServerOrders()
-  var dispensableCalls = DispensableCalls()
-  var crashDump = CrashDump()
-  var sharedNetwork: SharedNetwork?
-  var middlebox: Middlebox
-  var lookups = NameLookups()
-  var values = NodeValues()
-  var usage = HostUsage()
+  let node: ClusterHost
+  private let host: HostContext
+  private let processes: HostProcesses
   /// Whether the host gets another address at its next start.
   private var needsNewAddress = false
-
   /// The effects produced in the current step.
-  var effects = Effects<MachineProgram>()
-  var stepObservations = StepObservations()
-  /// The host's wall clock time in the current step.
-  private(set) var wall = Instant.zero
+  private var effects = Effects<MachineProgram>()
   private(set) var lastStep = StepResult()
   /// The reason why the run may not be reproducible, or nil if it is deterministic.
   private(set) var nondeterminism: String?
 
-  init(_ index: Int, _ kind: Kind, _ configuration: HostConfiguration, _ lifecycle: ClusterLifecycle) {
-    let cluster = configuration.cluster
-    let connectsHosts = configuration.connectsHosts
-    precondition(cluster.names.indices.contains(index), "a host must belong to its cluster")
-    self.index = index
+  init(_ node: ClusterHost, _ kind: Kind) {
+    self.node = node
     self.kind = kind
-    self.configuration = configuration
-    self.lifecycle = lifecycle
-    placeholders = connectsHosts ? cluster.placeholders(of: index) : [:]
-    network = MachineNetwork(
-      NetworkStack(ip: cluster.ip(of: index)) { connectsHosts && cluster.host(at: $0) != nil })
-    middlebox = Middlebox(cluster)
-    network.currentAddress = cluster.currentAddress
-    observer = configuration.makeObserver(for: index)
-    observer.awaitsCluster = !lifecycle.isReady
+    host = node.context
+    processes = host.processes
+    if node.configuration.connectsHosts { host.placeholders = host.cluster.placeholders(of: host.index) }
+    processes.createMachine = { [unowned self] in
+      try replaceMachine()
+      host.tasks.append(NameServer())
+    }
   }
 
-  var cluster: MachineCluster { configuration.cluster }
-  var secrets: Secrets { configuration.secrets }
-  var ledger: ServiceLedger { configuration.ledger }
-  var name: String { cluster.names[index] }
-  var clock: Instant { network.stack.clock }
-  var disk: HostedDisk? { observer.disk }
-  var service: ServerPhase { role?.service(on: self) ?? .stopped }
-  private var deadline: Instant { tasks.reduce(role?.deadline ?? .never) { min($0, $1.deadline) } }
-
-  // MARK: Work
-
-  func add(_ task: any HostTask) { tasks.append(task) }
-
-  /// Removes the tasks that run the command of an operator action.
-  func removeTasks(ofAction number: UInt32) { tasks.removeAll { ($0 as? CommandTask)?.action == number } }
-
-  /// Adds a user's inspection command. If the host is down, it starts without its usual server or client.
-  func inspect(with command: any HostTask) {
-    isInspectionOnly = role == nil
-    add(command)
+  private var configuration: HostConfiguration { node.configuration }
+  private var lifecycle: ClusterLifecycle { node.lifecycle }
+  private var deadline: Instant {
+    host.tasks.reduce(node.role?.activity?.deadline ?? .never) { min($0, $1.deadline) }
   }
-
-  func sendInNextStep(_ probe: Probe) { self.probe = probe }
 
   // MARK: Incarnations
 
@@ -119,65 +67,89 @@ final class MachineHost: @unchecked Sendable {
     let limits = configuration.limits
     let logsCalls = configuration.telemetry.logsCalls
     let fileSystem = configuration.fileSystem
+    let observer = host.observer
     switch kind {
     case .isolated(let makeImage):
-      usage.close(virtual)
-      let old = (image: self.image, disk: disk, machine: machine)
-      var image = try makeImage(program)
+      let old = (image: processes.image, disk: host.disk, machine: processes.machine)
+      var image = try makeImage(node.program)
       let volumes = try lifecycle.volumes.attach(to: &image, model: fileSystem)
       let isolated = try VirtualMachine(
-        image, network, limits: limits, observer, logsCalls: logsCalls, volumeStore: lifecycle.volumes.store)
-      machine = isolated
+        image, host.network, limits: limits, observer, logsCalls: logsCalls, volumeStore: lifecycle.volumes.store)
+      processes.install(isolated)
+      processes.image = image
       observer.disk = HostedDisk(image.disk(in: isolated.root), model: fileSystem)
-      disk?.shared = volumes
-      self.image = image
+      host.disk?.shared = volumes
       if let image = old.image, let files = old.disk {
-        withExtendedLifetime(old.machine) { disk?.adopt(files, of: image) }
-      } else if image.container != nil, index >= cluster.nodes || isInspectionOnly {
-        disk?.wipe()
+        withExtendedLifetime(old.machine) { host.disk?.adopt(files, of: image) }
+      } else if image.container != nil, host.index >= host.cluster.nodes || node.isInspectionOnly {
+        host.disk?.wipe()
       }
-      if let digest = image.container?.image?.digest { try log("(the image is sha256:\(digest))") }
+      if let digest = image.container?.image?.digest { try host.log.write("(the image is sha256:\(digest))") }
+      if image.cpus > 1 { try host.log.write("(the machine has \(image.cpus) CPUs)") }
     case .shared(let run):
-      let directory = run.directory(for: name)
-      machine = try VirtualMachine(directory: directory.path, limits: limits, observer, logsCalls: logsCalls)
+      let directory = run.directory(for: host.name)
+      processes.install(
+        try VirtualMachine(directory: directory.path, limits: limits, observer, logsCalls: logsCalls))
+      processes.temporaryDirectory = run.temporaryDirectory(for: host.name)
       observer.disk = HostedDisk(directory, model: fileSystem)
-    case .realTime(let run, let start):
-      machine = RealTimeMachine(directory: run.directory(for: name).path, since: start)
     case .simulated: break
     }
-    virtual = machine as? VirtualMachine
+  }
+
+  private func replaceMachine() throws {
+    do { try makeMachine() } catch { throw ProcessFailure(limit: "the host", "cannot start: \(error)") }
+    update(to: host.faults)
+    processes.machine?.configureNetwork(node.program.tcp)
+  }
+
+  /// Creates the machine for a role, unless the host already has one with the same image. Returns the role to run.
+  private func prepare(_ new: Role) throws -> Role {
+    let old = node.program.container
+    if let program = new.program { node.program = program }
+    let startsProcesses = new.client?.startsProcesses != false || node.isInspectionOnly
+    if processes.machine == nil ? startsProcesses : node.program.container != old {
+      // End the tasks, because their commands run on the old machine.
+      for task in host.tasks where processes.machine != nil { task.end(on: host) }
+      try replaceMachine()
+    }
+    processes.machine?.configureNetwork(node.program.tcp)
+    return node.isInspectionOnly ? .idle(nil) : new
   }
 
   private func start(_ recovered: Recovered<DirectoryRecord>) throws {
-    precondition(role == nil, "an incarnation must end before the next one starts")
-    update(to: faults)
-    if exchange(&needsNewAddress, with: false) { try move() }
-    if configuration.connectsHosts { placeholders = cluster.placeholders(of: index) }
-    if recovered.isNewDisk { disk?.wipe() }
-    if !history.hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
-      image.emptyTemporaryDirectories(in: root)
+    precondition(node.role == nil, "an incarnation must end before the next one starts")
+    update(to: host.faults)
+    if exchange(&needsNewAddress, with: false) {
+      try host.interface.move()
+      processes.machine?.configureNetwork(node.program.tcp)
+      if let root = processes.machine?.root { processes.image?.recordAddress(host.network.stack.ip, in: root) }
     }
-    if recovered.isNewDisk { diskCondition.recordWipe() }
-    history.powerOn()
-    diskCondition.beginIncarnation()
-    output.beginIncarnation()
-    lastError = nil
-    network.failedAttempt = nil
+    if configuration.connectsHosts { host.placeholders = host.cluster.placeholders(of: host.index) }
+    if recovered.isNewDisk { host.disk?.wipe() }
+    if !node.history.hasPower || recovered.isNewDisk, let root = processes.machine?.root {
+      processes.image?.emptyTemporaryDirectories(in: root)
+    }
+    if recovered.isNewDisk { node.diskCondition.recordWipe() }
+    node.history.powerOn()
+    node.diskCondition.beginIncarnation()
+    node.lastError = nil
+    host.log.output.beginIncarnation()
+    host.network.failedAttempt = nil
     applyPendingDamages()
-    history.recordStart(at: clock)
+    node.history.recordStart(at: host.clock)
   }
 
   private func applyPendingDamages() {
-    for (damage, seed, fault) in diskCondition.takePendingDamages() {
+    for (damage, seed, fault) in node.diskCondition.takePendingDamages() {
       for number in 0..<UInt64(damage.records) {
-        var sentence = disk?.damage(damage, seed: seed &+ number)
-        for volume in disk?.shared ?? [] where sentence == nil && !lifecycle.isInUse(volume) {
+        var sentence = host.disk?.damage(damage, seed: seed &+ number)
+        for volume in host.disk?.shared ?? [] where sentence == nil && !lifecycle.isInUse(volume) {
           sentence = volume.disk.damage(damage, seed: seed &+ number)
         }
         guard let sentence else { break }
-        diskCondition.recordDamage()
-        observer.notifications.append(.damaged(by: fault))
-        note(sentence)
+        node.diskCondition.recordDamage()
+        host.observer.notifications.append(.damaged(by: fault))
+        host.log.note(sentence)
       }
     }
   }
@@ -185,195 +157,186 @@ final class MachineHost: @unchecked Sendable {
   /// Applies a new fault state. Returns whether the host's processes must be scheduled as a result.
   @discardableResult
   func update(to state: HostState) -> Bool {
-    let releases = faults.holdsThreads && !state.holdsThreads
-    let stopsOrStarts = faults.stop != state.stop || faults.burst != state.burst
-    faults = state
-    lifecycle.setAbsence(of: index, to: state.isAbsent)
-    if state.isAbsent { history.powerOff() }
-    virtual?.setDisk(isFull: state.disk.isFull)
-    disk?.isFull = state.disk.isFull
-    observer.errors = state.callErrors
+    let old = exchange(&host.faults, with: state)
+    let releases = old.holdsThreads && !state.holdsThreads
+    lifecycle.setAbsence(of: host.index, to: state.isAbsent)
+    if state.isAbsent { node.history.powerOff() }
+    processes.machine?.setDisk(isFull: state.disk.isFull)
+    host.disk?.isFull = state.disk.isFull
+    host.observer.errors = state.callErrors
     if state.networkFaults.contains(where: { $0.fault is NewAddress }) { needsNewAddress = true }
-    lookups.update(to: state.networkFaults, addresses: cluster.addresses)
-    let startsClocks = middlebox.update(to: state.networkFaults)
-    if releases { virtual?.releaseThreads() }
-    return releases || stopsOrStarts || startsClocks
+    let startsClocks = host.interface.update(to: state.networkFaults)
+    if releases { processes.machine?.releaseThreads() }
+    return releases || startsClocks || old.stop != state.stop || old.burst != state.burst
   }
-
-  func holdThread() -> Bool { role != nil && virtual?.holdThread() == true }
 
   /// Applies a power loss to the disk after the processes have terminated. Returns the lost changes.
   func losePower(keeping survival: Survival, at time: Instant) -> [LostChange] {
     _ = end(losesPower: true)
-    history.recordPowerLoss()
-    disk?.clock = time
-    defer { crashDump.copy(disk, as: "disk-after-crash") }
-    guard let disk else { return [] }
+    node.history.recordPowerLoss()
+    guard let disk = host.disk else { return [] }
+    disk.clock = time
+    defer { node.crashDump.copy(disk, as: "disk-after-crash") }
     let allowed = configuration.allowedLosses
-    return disk.shared.flatMap {
-      $0.losePower(keeping: survival, of: name, isInUse: lifecycle.isInUse($0), allowed: allowed)
+    let ofVolumes = disk.shared.flatMap {
+      $0.losePower(keeping: survival, of: host.name, isInUse: lifecycle.isInUse($0), allowed: allowed)
     }
-      + disk.losePower(keeping: survival, of: name, allowed: allowed)
+    return ofVolumes + disk.losePower(keeping: survival, of: host.name, allowed: allowed)
   }
 
   /// Kills all processes, and returns the packets that close their connections.
   func end(losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
-    history.recordEnd(wasListening: network.stack.acceptsConnections, losesPower: losesPower)
-    role = nil
-    for task in exchange(&tasks, with: []) { task.end(on: self) }
-    disk?.endProcesses()
-    crashDump.copy(disk, as: "disk-before-crash")
-    crashDump.copy(disk, as: "disk-after-crash")
-    schedule.endIncarnation()
+    node.history.recordEnd(wasListening: host.network.stack.acceptsConnections, losesPower: losesPower)
+    node.role = nil
+    for task in exchange(&host.tasks, with: []) { task.end(on: host) }
+    host.disk?.endProcesses()
+    node.crashDump.copy(host.disk, as: "disk-before-crash")
+    node.crashDump.copy(host.disk, as: "disk-after-crash")
+    processes.schedule.endIncarnation()
     // If the power stays on, packets that are lost now are retransmitted once the process is up again.
     if losesPower {
-      network.stack.reboot()
-      virtual?.reboot()
+      host.network.stack.reboot()
+      processes.machine?.reboot()
     }
-    return takePackets()
+    return host.interface.takePackets()
   }
-
-  func takeCalls() -> [String] { virtual?.takeCalls() ?? [] }
 
   // MARK: Steps
 
   func step(
-    _ input: Input<MachineProgram>, _ makeRole: () -> any HostRole, _ context: inout StepContext,
+    _ input: Input<MachineProgram>, _ makeRole: () -> Role, _ context: inout StepContext,
     _ buffer: inout Effects<MachineProgram>
   ) {
     swap(&effects, &buffer)
     defer { swap(&effects, &buffer) }
+    // A host that was down had no step in which to log.
+    host.outbox.effects.removeAll(keepingCapacity: true)
     lastStep.failure = nil
-    network.stack.clock = context.monotonic
-    wall = context.wallReading
+    host.clock = context.monotonic
+    host.wall = context.wallReading
     lifecycle.healing?.recordsTelemetry = context.telemetry
-    disk?.clock = clock
-    middlebox.startClocks(at: clock)
+    host.interface.middlebox.startClocks(at: host.clock)
     do {
       try take(input, makeRole, &context)
       // Packets that arrive at the same instant wake the processes only once, as with interrupt coalescing.
-      if case .message(.packet, _) = input, wakeSockets() || schedule.isDue(at: clock) {
-        wake()
+      if case .message(.packet, _) = input, wakeSockets() || processes.schedule.isDue(at: host.clock) {
+        processes.wake()
       } else {
         try run(&context)
       }
       // An action stopped the server and now allows it to restart, possibly as another variant.
-      if service == .stopped, faults.stop == nil, orders.stop == nil {
-        role = try prepare(makeRole())
+      if node.service == .stopped, host.faults.stop == nil, node.orders.stop == nil {
+        node.role = try prepare(makeRole())
         try run(&context)
       }
-      lifecycle.advanceStartup(self)
-      usage.observe(self)
+      lifecycle.advanceStartup(node)
+      processes.usage.observe(processes.machine, isReady: node.service == .ready, host.network)
+      emptyOutbox()
       setTimer()
     } catch {
       if !(error is AllowedExit) {
         lastStep.failure = error as? ProcessFailure ?? ProcessFailure(violating: "process-starts", "\(error)")
       }
+      emptyOutbox()
       effects.append(.exit("the program ended"))
     }
-    lastStep.approximations = virtual?.takeApproximations() ?? []
-    let paths = machine?.takeStartedFiles() ?? []
-    lastStep.startedFiles = image.map { paths.compactMap($0.origin(of:)) } ?? paths
+    effects.telemetry += exchange(&node.telemetry, with: [])
+    lastStep.approximations = processes.machine?.takeApproximations() ?? []
+    lastStep.futureCertificates = processes.machine?.takeFutureCertificates() ?? []
+    let paths = processes.machine?.takeStartedFiles() ?? []
+    lastStep.startedFiles = processes.image.map { paths.compactMap($0.origin(of:)) } ?? paths
   }
 
-  private func take(_ input: Input<MachineProgram>, _ makeRole: () -> any HostRole, _ context: inout StepContext)
-    throws
-  {
+  private func take(_ input: Input<MachineProgram>, _ makeRole: () -> Role, _ context: inout StepContext) throws {
     switch input {
     case .started(let recovered):
-      let isInitial = index < cluster.nodes && (history.firstStart == nil || !lifecycle.isReady)
-      seeds = ProcessSeeds(incarnationSeed: context.choose(.processSeed, slot: 0, below: .max))
+      let isInitial = host.index < host.cluster.nodes && (node.history.firstStart == nil || !lifecycle.isReady)
+      processes.seeds = ProcessSeeds(incarnationSeed: context.choose(.processSeed, slot: 0, below: .max))
       let new = try prepare(makeRole())
       try start(recovered)
-      role = new
-      if image != nil { tasks.append(NameServer()) }
-      if isInitial, let time = configuration.syncAt { tasks.append(InitialSync(at: time)) }
-      if !isInspectionOnly { tasks += program.listeners(hasServer: new is ServerNode) + lifecycle.tasks(on: self) }
-    case .message(.packet(let message), _): receive(message.packet)
-    case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
-    case .undelivered(.packet(let message), _): reset(connectionOf: message.packet)
-    case .timerFired(Self.timer): schedule.recordTimerFired()
-    case .timerFired: wake()
+      node.role = new
+      if processes.image != nil { host.tasks.append(NameServer()) }
+      if isInitial, let time = configuration.syncAt { host.tasks.append(InitialSync(at: time)) }
+      if !node.isInspectionOnly { host.tasks += lifecycle.tasks(on: node) }
+    case .message(.packet(let message), _): host.interface.receive(message.packet)
+    case .message(.line(let line), let sender):
+      switch node.role {
+      case .maelstromNode(let receiver): receiver.receive(line, on: host)
+      case .maelstromClient(let receiver): receiver.receive(line, on: host)
+      case .maelstromService(let receiver): receiver.receive(line, from: sender, on: host, &context)
+      default: break
+      }
+    case .undelivered(.packet(let message), _): host.interface.reset(connectionOf: message.packet)
+    case .timerFired(Self.timer): processes.schedule.recordTimerFired()
+    case .timerFired: processes.wake()
     case .writeCompleted(let token), .writeFailed(let token): finish(token)
-    case .request(let request, let operation): try send(operation, request)
-    case .admin(let command as ForgetCommand): forgetConnections(by: command.action)
-    case .admin(let command): (command as? ActionCommand).map(perform)
+    case .request(let request, let operation):
+      let replacement = node.ledger.witness?.replacement(for: operation)
+      if let replacement { host.outbox.effects.append(.begin(request, replacement)) }
+      try begin(replacement ?? operation, request, nil)
+    case .admin(let command as ForgetCommand): host.interface.forgetConnections(by: command.action)
+    case .admin(let command): (command as? ActionCommand).map(node.perform)
     case .undelivered(.line, _), .connectionClosed, .workDone, .resources: break
     }
   }
 
-  /// Creates the machine for a role, unless the host already has one with the same image. Returns the role to run.
-  private func prepare(_ new: any HostRole) throws -> any HostRole {
-    let old = program.container
-    program = new.program ?? program
-    health = program.health
-    if machine == nil ? new.startsProcesses || isInspectionOnly : program.container != old {
-      // End the tasks, because their commands run on the old machine.
-      for task in tasks where machine != nil { task.end(on: self) }
-      try replaceMachine()
+  private func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?) throws {
+    guard let client = node.role?.client else {
+      let reason = FailureReason("the client does not run", code: "client-is-down")
+      return host.complete(request, with: Outcome(.fail, because: reason))
     }
-    virtual?.configureNetwork(program.tcp)
-    return isInspectionOnly ? IdleRole() : new
-  }
-
-  private func replaceMachine() throws {
-    do { try makeMachine() } catch { throw ProcessFailure(limit: "the host", "cannot start: \(error)") }
-    update(to: faults)
-  }
-
-  /// Returns the machine. If the role needs none, creates it for the command of a task.
-  func requireMachine() throws -> any HostedMachine {
-    if machine == nil {
-      try replaceMachine()
-      virtual?.configureNetwork(program.tcp)
-      tasks.append(NameServer())
-    }
-    guard let machine else { preconditionFailure("a simulated host cannot start processes") }
-    return machine
+    try client.begin(operation, request, probe, on: host)
   }
 
   private func finish(_ token: WriteToken) {
-    guard let (number, error) = disk?.takeResult(of: token) else { return }
-    virtual?.finish(number, error: error)
+    guard let (number, error) = host.disk?.takeResult(of: token) else { return }
+    processes.machine?.finish(number, error: error)
     if error != 0 {
-      diskCondition.recordError(at: clock)
-      observer.notes.append("(a sync fails)")
+      node.diskCondition.recordError(at: host.clock)
+      host.observer.notes.append("(a sync fails)")
     }
-    wake()
+    processes.wake()
   }
 
   private func run(_ context: inout StepContext) throws {
-    guard role != nil else { return }
-    if let probe = exchange(&probe, with: nil) { try send(probe) }
-    schedule.beginRequestedPause(at: clock)
-    if deadline <= clock { try advance() }
-    if case .simulated = kind { return schedule.run(at: .never) }
-    if wakeSockets() { wake() }
+    guard node.role != nil else { return }
+    if let probe = node.probe.take() {
+      host.outbox.effects.append(.begin(probe.request, probe.operation))
+      try begin(probe.operation, probe.request, probe)
+    }
+    let now = host.clock
+    processes.schedule.beginRequestedPause(at: now)
+    if deadline <= now { try advance() }
+    if case .simulated = kind { return processes.schedule.run(at: .never) }
+    if wakeSockets() { processes.wake() }
     // Run the processes before sending packets, so that acknowledgments are piggybacked on responses.
     var isHalted = false
     repeat {
-      schedule.postponeUntilPauseEnds()
-      if schedule.isDue(at: clock) {
-        schedule.run(at: .never)
-        if let machine { isHalted = try runProcesses(of: machine, &context) }
+      processes.schedule.postponeUntilPauseEnds()
+      if processes.schedule.isDue(at: now) {
+        processes.schedule.run(at: .never)
+        if let machine = processes.machine { isHalted = try runProcesses(of: machine, &context) }
         try advance()
       }
-      for (message, to) in takePackets() { effects.send(message, to: to) }
-      if wakeSockets() { wake() }
-    } while schedule.isDue(at: clock) && !isHalted
+      for (message, to) in host.interface.takePackets() { host.outbox.effects.append(.send(message, to: to)) }
+      if wakeSockets() { processes.wake() }
+    } while processes.schedule.isDue(at: now) && !isHalted
   }
 
   /// Runs the processes until they block. Returns whether they have stopped at a fault trigger instead.
-  private func runProcesses(of machine: any HostedMachine, _ context: inout StepContext) throws -> Bool {
-    let turn = machine.run(monotonic: clock.nanoseconds, wall: context.wallReading.nanoseconds)
-    schedule.run(at: turn.next.map(Instant.init(nanoseconds:)) ?? .never)
+  private func runProcesses(of machine: VirtualMachine, _ context: inout StepContext) throws -> Bool {
+    let turn = machine.run(monotonic: host.clock.nanoseconds, wall: context.wallReading.nanoseconds)
+    processes.schedule.run(at: turn.next.map(Instant.init(nanoseconds:)) ?? .never)
     nondeterminism = turn.nondeterminism
     // Accessing `wall` makes the simulation record the clock read.
     if turn.readsWall { _ = context.wall }
-    if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskCondition.recordError(at: clock) }
-    for note in exchange(&observer.notes, with: []) { announce(note, isNote: true) }
-    for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
-    for token in disk?.takeSyncs(of: turn) ?? [] {
+    if exchange(&host.observer.hasFailedCall, with: false) || turn.lacksSpace {
+      node.diskCondition.recordError(at: host.clock)
+    }
+    for note in exchange(&host.observer.notes, with: []) { host.log.announce(note, isNote: true) }
+    for line in processes.machine?.takeAssertions() ?? [] { try node.take(statement: line) }
+    emptyOutbox()
+    for token in host.disk?.takeSyncs(of: turn) ?? [] {
       effects.append(.replace(FileID(0), with: DirectoryRecord()))
       effects.append(.sync(token, directory: true))
     }
@@ -381,17 +344,34 @@ final class MachineHost: @unchecked Sendable {
   }
 
   /// Returns whether any socket has new events, and passes them on to the processes.
-  private func wakeSockets() -> Bool { virtual?.wakeSockets() ?? !network.stack.takeChangedSockets().isEmpty }
+  private func wakeSockets() -> Bool {
+    processes.machine?.wakeSockets() ?? !host.network.stack.takeChangedSockets().isEmpty
+  }
 
   private func advance() throws {
-    try role?.advance(on: self)
+    try node.role?.activity?.advance(on: host)
     // A task may add other tasks.
-    for task in tasks where try !task.advance(on: self) { tasks.removeAll { $0 === task } }
+    for task in host.tasks where try !task.advance(on: host) { host.tasks.removeAll { $0 === task } }
+  }
+
+  private func emptyOutbox() {
+    for effect in host.outbox.effects {
+      switch effect {
+      case .output(let line, let isHighlighted, let isNote):
+        effects.append(.output(line, isHighlighted: isHighlighted, isNote: isNote))
+      case .send(let message, let receiver): effects.send(message, to: receiver)
+      case .begin(let request, let operation): effects.append(.begin(request, Boxed(operation)))
+      case .reply(let request, let outcome): effects.append(.reply(request, outcome))
+      }
+    }
+    host.outbox.effects.removeAll(keepingCapacity: true)
   }
 
   private func setTimer() {
-    guard let next = schedule.moveTimer(noLaterThan: min(network.stack.deadline, deadline)) else { return }
+    guard let next = processes.schedule.moveTimer(noLaterThan: min(host.network.stack.deadline, deadline)) else {
+      return
+    }
     effects.append(
-      next == .never ? .cancelTimer(Self.timer) : .setTimer(Self.timer, after: max(.zero, next - clock)))
+      next == .never ? .cancelTimer(Self.timer) : .setTimer(Self.timer, after: max(.zero, next - host.clock)))
   }
 }

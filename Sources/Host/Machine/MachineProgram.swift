@@ -1,10 +1,12 @@
 import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineNode
+import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
+import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSockets
 import FaultlineStorage
 import FaultlineTelemetry
 import FaultlineWorkloads
@@ -22,14 +24,14 @@ package struct MachineProgram: Program {
   /// copied.
   let host: MachineHost
   /// Creates the host's role for each incarnation.
-  let role: @Sendable () -> any HostRole
+  let role: @Sendable () -> Role
 
   package mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>) {
     host.step(input, role, &context, &effects)
   }
 
-  package var status: Status { host.role?.status ?? Status(tags: 0, epoch: 0) }
-  package var details: [(name: StaticText, value: Detail)] { host.role?.details(on: host) ?? [] }
+  package var status: Status { host.node.status }
+  package var details: [(name: StaticText, value: Detail)] { host.node.details }
 }
 
 extension Scenario {
@@ -41,25 +43,25 @@ extension Scenario {
   func plan<Variant: Sendable>(
     seed: UInt64, hosts: [MachineHost], variants: [Variant], _ requests: Arrivals<Generator>?,
     routes: [Route], _ telemetry: TelemetryPlan,
-    role: @escaping @Sendable (Int, Variant?) -> any HostRole
+    role: @escaping @Sendable (Int, Variant?) -> Role
   ) -> SimulationPlan<MachineProgram> {
     func programs(_ variant: Variant?) -> [MachineProgram] {
-      hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
+      hosts.map { host in MachineProgram(host: host) { role(host.node.index, variant) } }
     }
     if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true {
-      hosts[0].ledger.witness = LossWitness()
+      hosts[0].node.ledger.witness = LossWitness()
     }
     var requests = requests
     if continuesWorkload { requests?.stop = Arrivals<Generator>.openEnd }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
-    let reads = requests.map { FinalReader(self, $0.source, seed: seed, hosts: hosts, routes: routes) }
-    plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, reader: reads))
-    if plan.clockStart == .zero {
+    let reads = requests.map { FinalReader(self, $0.source, seed: seed, hosts: hosts.map(\.node), routes: routes) }
+    plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts.map(\.node), reader: reads))
+    if clockStart == nil {
       // Vary the start time, because programs seed their random generators from it. All clocks shift together to
       // avoid skew, and only by minutes, so that nothing in a cached setup expires.
       let startSeconds: UInt64 = 300
-      plan.clockStart = .seconds(Int64((seed &- 1) % startSeconds))
+      plan.clockStart = StartDate.recent + .seconds(Int64((seed &- 1) % startSeconds))
     }
     return plan
   }
@@ -72,54 +74,28 @@ package struct DirectoryRecord: StoredRecord {
   package func fold(into digest: inout Digest) {}
 }
 
-/// A message between hosts: a network packet or a Maelstrom JSON line.
-package enum MachineMessage: WireMessage {
-  case packet(PacketMessage)
-  case line(LineMessage)
-
-  /// The names of the packet kinds. Maelstrom runs exchange no packets and use `LineMessage.kinds` instead.
-  package static let kinds = PacketMessage.kinds
-
-  package var kind: UInt8 { content.kind }
-  package var wireSize: Int { content.wireSize }
-  package var summary: String { content.summary }
-  package func encode(into writer: inout WireWriter) { content.encode(into: &writer) }
-  package func fold(into digest: inout Digest) { content.fold(into: &digest) }
-
-  package static func decode(from reader: inout WireReader) throws(WireError) -> Self {
-    var ahead = reader
-    let isLine = try ahead.byte() >= LineMessage.firstByte
-    return isLine ? .line(try .decode(from: &reader)) : .packet(try .decode(from: &reader))
-  }
-
-  private var content: any WireMessage {
-    switch self {
-    case .packet(let packet): packet
-    case .line(let line): line
-    }
-  }
-}
-
 /// The simulation's interface to the hosts of a run, available even while their processes are down. Only the
 /// simulation thread accesses it.
 final class MachineSystem: OperatingSystem, @unchecked Sendable {
-  let hosts: [MachineHost]
+  let machines: [MachineHost]
+  let hosts: [ClusterHost]
   let phases: RunPhases
 
-  init(_ hosts: [MachineHost], _ phases: RunPhases) {
-    self.hosts = hosts
+  init(_ machines: [MachineHost], _ phases: RunPhases) {
+    self.machines = machines
+    hosts = machines.map(\.node)
     self.phases = phases
   }
 
   private var triggers: WatchedTriggers { hosts[0].configuration.triggers }
 
   func end(process: Int, losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
-    hosts[process].end(losesPower: losesPower)
+    machines[process].end(losesPower: losesPower)
   }
 
   func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {
     guard hosts[process].history.hasPower, case .packet(let message) = message,
-      !hosts[process].middlebox.silences(incoming: message.packet)
+      !hosts[process].context.interface.middlebox.silences(incoming: message.packet)
     else { return nil }
     return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
   }
@@ -133,18 +109,18 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     return !host.lifecycle.isExcused(process) && host.configuration.monitor.isLagging(process)
   }
 
-  func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
-  func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
+  func takeCalls(of process: Int) -> [String] { hosts[process].context.processes.machine?.takeCalls() ?? [] }
+  func update(_ process: Int, to state: HostState) -> Bool { machines[process].update(to: state) }
   func takeNotifications(of process: Int) -> [SystemNotification] {
-    exchange(&hosts[process].observer.notifications, with: [])
+    exchange(&hosts[process].context.observer.notifications, with: [])
   }
 
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome) {
-    hosts[process].disk?.end(token, outcome)
+    hosts[process].context.disk?.end(token, outcome)
   }
 
   func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [LostChange] {
-    hosts[process].losePower(keeping: survival, at: time)
+    machines[process].losePower(keeping: survival, at: time)
   }
 
   func damage(_ process: Int, _ damage: Damage, seed: UInt64, by fault: Int) {
@@ -153,7 +129,9 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
 
   func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { triggers.watch(trigger, for: occurrence) }
   func unwatch(_ occurrence: UInt32) { triggers.unwatch(occurrence) }
-  func holdThread(of process: Int) -> Bool { hosts[process].holdThread() }
+  func holdThread(of process: Int) -> Bool {
+    hosts[process].role != nil && hosts[process].context.processes.machine?.holdThread() == true
+  }
 }
 
 extension FaultTrigger {

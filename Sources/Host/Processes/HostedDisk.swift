@@ -334,4 +334,6 @@ extension String {
 extension Purpose {
   /// The random seed of a real process.
   package static let processSeed = Purpose(80, "process-seed")
+  /// The number of CPUs of the machines whose threads are scheduled randomly.
+  package static let cpuCount = Purpose(86, "cpu-count")
 }

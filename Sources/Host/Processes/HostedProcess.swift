@@ -1,55 +1,113 @@
+import CFaultlineTracer
 import FaultlineNode
+import FaultlinePrimitives
 import Foundation
 
-/// A machine that runs unmodified programs in turns. In each turn, the programs run until they all block.
-package protocol HostedMachine: AnyObject {
-  /// Starts a program. It begins executing the next time that the machine runs its programs.
-  ///
-  /// - Parameters:
-  ///   - seed: determines all random numbers that the program obtains from the system.
-  ///   - hasInput: false if standard input is empty.
-  ///   - mergesOutput: whether standard error goes to standard output.
-  /// - Throws: an error whose description names the executable file.
-  func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
-    -> any HostedProcess
-  /// Runs the programs until all of them block. The clock values are in nanoseconds and do not advance during the
-  /// call.
-  ///
-  /// - Parameters:
-  ///   - monotonic: the monotonic time, which must not decrease.
-  ///   - wall: the wall-clock time since 1970.
-  func run(monotonic: Int64, wall: Int64) -> ProcessTurn
-  /// Returns the paths of the executables that were started since the last call. The result includes any of their
-  /// arguments that may be script paths.
-  func takeStartedFiles() -> [String]
-}
+/// A program on a `VirtualMachine`, including its threads and child processes. The program is killed when this object
+/// is deallocated.
+package final class HostedProcess {
+  private let machine: VirtualMachine
+  private let program: OpaquePointer
+  private var output = LineBuffer()
+  private var errors = LineBuffer()
 
-/// A program on a machine, including its threads and child processes. The program is killed when this object is
-/// deallocated.
-package protocol HostedProcess: AnyObject {
+  init(_ command: ProcessCommand, on machine: VirtualMachine, seed: UInt64, hasInput: Bool, mergesOutput: Bool)
+    throws
+  {
+    let strings = CStrings()
+    defer { extendLifetime(strings) }
+    let environment = command.environment.sorted { $0.key < $1.key }.map { strings.keep("\($0.key)=\($0.value)") }
+    program = try (command.arguments.map(strings.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer {
+      lists in
+      var settings = vt_command(
+        arguments: lists.baseAddress, environment: lists.baseAddress! + command.arguments.count + 1, seed: seed,
+        shuffles_threads: command.shufflesThreads, is_contended: command.isContended, is_covered: command.isCovered,
+        has_no_input: !hasInput,
+        merges_output: mergesOutput, directory: command.directory.flatMap(strings.keep), user: command.account.user,
+        group: command.account.group)
+      if let program = vt_start(machine.machine, &settings) { return program }
+      let reason = String(cString: strerror(errno))
+      throw ProcessError(description: "cannot start '\(command.arguments[0])': \(reason)")
+    }
+    self.machine = machine
+  }
+
+  deinit { vt_end(machine.machine, program) }
+
+  /// Sends a signal on an isolated machine, and returns the name of the receiving process.
+  package func signal(_ number: Int32) -> String {
+    var name = [UInt8](repeating: 0, count: 17)
+    vt_signal(machine.machine, program, number, &name)
+    return String(decoding: name.prefix { $0 >= 32 }, as: UTF8.self)
+  }
+
+  package var waitsForInput: Bool { vt_waits_for_input(machine.machine, program) }
+  package func closeInput() { vt_close_input(program) }
+
+  /// Returns what was written to standard output (1) or error (2) since the last call, without waiting for the end of a line.
+  package func takeBytes(of stream: Int32) -> [UInt8] {
+    var bytes: UnsafePointer<CChar>?
+    let count = vt_read(program, stream, &bytes)
+    return Array(UnsafeRawBufferPointer(start: bytes, count: count))
+  }
+
   /// Writes a line to the standard input, which the process can read in the next turn.
-  func write(_ line: [UInt8])
+  package func write(_ line: [UInt8]) {
+    (line + [UInt8(ascii: "\n")]).withUnsafeBytes {
+      vt_write(program, $0.bindMemory(to: CChar.self).baseAddress, $0.count)
+    }
+  }
+
   /// The reason why the process terminated, or nil if it is still running.
-  var end: ProcessEnd? { get }
+  package var end: ProcessEnd? {
+    let status = vt_status_of(program)
+    switch status.condition {
+    case VT_EXITED: return .exited(status.number)
+    case VT_KILLED: return .killed(signal: status.number)
+    case VT_COMPUTE_TIMEOUT: return .computeTimeout
+    case VT_STUCK: return .blocked(call: Self.name(status.number))
+    case VT_TOO_MANY_THREADS: return .exceeded(limit: "threads")
+    case VT_TOO_MUCH_MEMORY: return .exceeded(limit: "memory")
+    case VT_KILLED_OUTSIDE: return .killedOutside
+    default: return nil
+    }
+  }
+
   /// The program's most recent system call that was rejected as unsupported on virtual time.
-  var rejectedCall: RejectedCall? { get }
-  /// Returns the crashes of the program's processes since the last call.
-  func takeCrashes() -> [ProcessCrash]
-  /// Returns the lines written to standard output since the last call.
-  func takeLines() -> [[UInt8]]
-  /// Returns the lines written to standard error since the last call.
-  func takeErrors() -> [String]
-  /// Sends a signal, and returns the name of the receiving process. The signal is delivered when the machine next
-  /// runs. Works only on isolated machines.
-  func signal(_ number: Int32) -> String
-}
+  package var rejectedCall: RejectedCall? {
+    let status = vt_status_of(program)
+    guard status.rejected_call != 0 else { return nil }
+    return RejectedCall(
+      name: Self.name(status.rejected_call), laterCalls: status.calls_since_rejection,
+      age: Nanoseconds(status.time_since_rejection))
+  }
 
-extension HostedProcess {
-  package func signal(_ number: Int32) -> String { "" }
+  package func takeCrashes() -> [ProcessCrash] {
+    var crashes: [ProcessCrash] = []
+    var death = vt_death()
+    while vt_next_death(program, &death) {
+      let name = withUnsafeBytes(of: death.name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+      if let crash = ProcessCrash(of: name, signal: death.signal, isMain: death.is_main) { crashes.append(crash) }
+    }
+    return crashes
+  }
 
-  /// Returns the lines of standard output since the last call, as text.
+  private static func name(_ call: Int32) -> String {
+    VirtualMachine.name(ofCall: call) ?? "\(call) (x86-64)"
+  }
+
+  // These return the lines that were written since the last call.
   package func takeText() -> [String] {
-    takeLines().map { String(decoding: $0.last == 13 ? $0.dropLast() : $0[...], as: UTF8.self) }
+    takeLines().map { String(decoding: $0.last == UInt8(ascii: "\r") ? $0.dropLast() : $0[...], as: UTF8.self) }
+  }
+  package func takeLines() -> [[UInt8]] { take(1, &output) }
+  package func takeErrors() -> [String] { take(2, &errors).map { String(decoding: $0, as: UTF8.self) } }
+
+  private func take(_ stream: Int32, _ buffer: inout LineBuffer) -> [[UInt8]] {
+    var bytes: UnsafePointer<CChar>?
+    let count = vt_read(program, stream, &bytes)
+    let lines = buffer.lines(after: UnsafeRawBufferPointer(start: bytes, count: count))
+    return vt_status_of(program).condition == VT_RUNNING ? lines : lines + buffer.takeRest()
   }
 }
 
@@ -59,6 +117,8 @@ package struct ProcessCommand: Hashable, Sendable {
   package var environment: [String: String]
   /// Whether the seed chooses which thread runs next, so that races between threads can be found.
   package var shufflesThreads: Bool
+  /// Whether the seed may also stall and starve threads, as on a busy machine.
+  package var isContended = false
   /// Whether the command runs the program under test, whose functions count toward coverage.
   package var isCovered = false
   /// The working directory. Like `account`, it applies only to a machine with a container image.

@@ -26,12 +26,14 @@ package struct MachineImage: Hashable, Sendable {
   }
 
   package static let workingDirectory = "/data"
+  package static let toolDirectory = VT_TEST_TOOLS
+  /// Earlier runs leave these in a project. Tests do not see them, because a seed would not reproduce its run.
+  private static let leftovers = ["results/runs", "results/hunts", "results/sweeps", ".pytest_cache"]
+  private static let maxWrittenFileSize = 16 << 20
+  package static let maxCPUs = Int(VT_MAX_CPUS)
   /// The directories that a power loss empties.
   private static let temporaryDirectories = ["/tmp", "/run"]
   static let assertionDirectory = "/run/assertions"
-  /// The path of the script that programs run to pause fault injection for a given number of seconds. Exists only
-  /// if `runsTemplates` is set.
-  package static let stopFaultsProgram = "/dev/stop-faults"
   package static let environment = [
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingDirectory,
     "USER": "faultline",
@@ -50,11 +52,14 @@ package struct MachineImage: Hashable, Sendable {
   package var container: ContainerFiles?
   /// The location of each volume in the `RunVolumes` store, keyed by target path.
   package internal(set) var volumePaths: [String: String] = [:]
-  package var runsTemplates = false
+  /// The number of CPUs that programs see.
+  package var cpus = 1
   /// Whether `/etc/hosts` lists the other hosts. If not, programs have to ask the name server.
   package var listsHosts = true
   /// The contents of additional files below `/dev`, keyed by path. A file that begins with `#!` is executable.
   package var tools: [String: String] = [:]
+  /// The mounts whose files programs can change in memory, outermost first.
+  private var writable: [Mount] = []
 
   /// Creates an image whose programs can resolve the names in `hosts`.
   package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount], privileges: Privileges? = nil) {
@@ -67,6 +72,27 @@ package struct MachineImage: Hashable, Sendable {
   }
 
   package var hosts: [(name: String, ip: UInt32)] { zip(names, addresses).map { ($0, $1) } }
+
+  /// Lets programs change the mounted directories. Those on which the host allows no overlay stay read-only.
+  package mutating func allowChanges() {
+    let all = mounts.filter { $0.real.isDirectory && VirtualMachine.overlayFailure(on: $0.real) == nil }
+    writable = all.sorted { $0.machinePath < $1.machinePath }
+  }
+
+  /// Returns the files that programs of the machine at `root` have changed in the mount that contains `directory`.
+  package func writtenFiles(around directory: String, in root: String) -> [String: [UInt8]] {
+    guard let layer = writable.lastIndex(where: { directory.isWithin($0.machinePath) }) else { return [:] }
+    var files: [String: [UInt8]] = [:]
+    for (path, bytes) in NodeDirectory(path: "\(root)\(VT_CHANGES)/\(layer)").files(upTo: Self.maxWrittenFileSize) {
+      // The overlay also copies a file whose content stays the same.
+      let original = HostFile("\(writable[layer].real)/\(path)")
+      let isCopy = original.exists && original.prefix(bytes.count + 1) == bytes
+      if !isCopy, !path.pathParts.contains(where: ["__pycache__", ".pytest_cache"].contains) {
+        files[path] = bytes
+      }
+    }
+    return files
+  }
 
   /// Whether a host directory can be mounted at `path` without overlapping a built-in mount or a reserved
   /// directory.
@@ -98,11 +124,6 @@ package struct MachineImage: Hashable, Sendable {
       let current = container == nil ? nil : root.flatMap { FileTree($0).hostPath(of: path) }
       return (current ?? hostPath(of: path)).map(CommandResolver.isProgram) ?? false
     }
-  }
-
-  /// Returns the sorted names that a directory contains when the machine starts.
-  package func names(in directory: String) -> [String] {
-    Set((hostPath(of: directory).map(FileTree.names) ?? []) + (container?.addedNames(in: directory) ?? [])).sorted()
   }
 
   /// Returns the host path behind a path in the machine, or nil if it is not in a mounted directory.
@@ -140,7 +161,8 @@ package struct MachineImage: Hashable, Sendable {
   func temporaryDirectories(in root: String) -> [NodeDirectory] {
     let entries = entries
     let paths = entries.map(\.path)
-    return entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }.map { directory in
+    let directories = entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }
+    return directories.filter { $0 != VT_CHANGES }.map { directory in
       let fixed = paths.filter { ("/" + $0).hasPrefix(directory + "/") }.map {
         String($0.dropFirst(directory.count))
       }
@@ -171,6 +193,8 @@ package struct MachineImage: Hashable, Sendable {
       contentsOf: Data(Self.hostsFile([(name, ip)]).utf8))
   }
 
+  private var cpuList: String { cpus == 1 ? "0\n" : "0-\(cpus - 1)\n" }
+
   /// The content of the generated system files, such as `/etc/hosts`, keyed by path.
   private var files: KeyValuePairs<String, String> {
     [
@@ -184,9 +208,9 @@ package struct MachineImage: Hashable, Sendable {
         (name.utf8.reversed().map { String($0, radix: 16) }.joined() + String(repeating: "0", count: 32)).prefix(32)
       ) + "\n",
       "/etc/timezone": "Etc/UTC\n",
-      "/sys/devices/system/cpu/online": "0\n",
-      "/sys/devices/system/cpu/possible": "0\n",
-      "/sys/devices/system/cpu/present": "0\n",
+      "/sys/devices/system/cpu/online": cpuList,
+      "/sys/devices/system/cpu/possible": cpuList,
+      "/sys/devices/system/cpu/present": cpuList,
       "/sys/kernel/mm/transparent_hugepage/enabled": "always [madvise] never\n",
       "/sys/kernel/mm/transparent_hugepage/defrag": "always defer defer+madvise [madvise] never\n",
       "/sys/class/net/lo/mtu": "65536\n",
@@ -224,24 +248,42 @@ package struct MachineImage: Hashable, Sendable {
     }
     add(VT_DIRECTORY, Self.assertionDirectory)
     add(VT_TEMPORARY, VT_BYTECODE_CACHE)
-    if runsTemplates {
-      let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionDirectory)/sdk.jsonl"#
-      add(VT_FILE, Self.stopFaultsProgram, "#!/bin/sh\n\(line)\n")
-    }
     for (path, text) in tools.sorted(by: { $0.key < $1.key }) { add(VT_FILE, path, text) }
     add(VT_LIBRARY, VT_LIBRARY_PATH)
-    for mount in mounts.sorted(by: { $0.machinePath < $1.machinePath })
-    where !mounts.contains(where: { mount.machinePath.hasPrefix($0.machinePath + "/") }) {
+    func show(_ mount: Mount) {
       let hasHiddenEntries = mount.hidesCredentials && FileTree.names(in: mount.real).contains(where: mount.hides)
       guard hasHiddenEntries || Self.isInaccessibleToPrograms(mount.real) else {
-        add(VT_MOUNT, mount.machinePath, mount.real)
-        continue
+        return add(VT_MOUNT, mount.machinePath, mount.real)
       }
       add(VT_DIRECTORY, mount.machinePath)
       for name in FileTree.names(in: mount.real) where !mount.hides(name) {
-        let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
-        add(link == nil ? VT_MOUNT : VT_SYMLINK, "\(mount.machinePath)/\(name)", link ?? "\(mount.real)/\(name)")
+        let inner = Mount("\(mount.real)/\(name)", at: "\(mount.machinePath)/\(name)")
+        let overlays = writable.map(\.machinePath).filter { $0.isWithin(inner.machinePath) }
+        let link = try? manager.destinationOfSymbolicLink(atPath: inner.real)
+        if overlays.isEmpty { add(link == nil ? VT_MOUNT : VT_SYMLINK, inner.machinePath, link ?? inner.real) }
+        if !overlays.isEmpty, !overlays.contains(inner.machinePath) { show(inner) }
       }
+    }
+    for mount in mounts.sorted(by: { $0.machinePath < $1.machinePath })
+    where !writable.contains(mount)
+      && !mounts.contains(where: { mount.machinePath.hasPrefix($0.machinePath + "/") })
+    {
+      show(mount)
+    }
+    for (layer, mount) in writable.enumerated() {
+      let upper = "\(VT_CHANGES)/\(layer)"
+      add(VT_TEMPORARY, VT_CHANGES)
+      add(VT_DIRECTORY, upper + ".work")
+      for name in FileTree.names(in: mount.real).filter(mount.hides) + Self.leftovers {
+        add(VT_WHITEOUT, "\(upper)/\(name)")
+      }
+      // These copies let programs reach an inner mount, even through a directory that only root may enter.
+      for inner in writable where inner.machinePath.hasPrefix(mount.machinePath + "/") {
+        add(VT_DIRECTORY, upper + inner.machinePath.dropFirst(mount.machinePath.count))
+      }
+      // The overlay covers any earlier entry.
+      paths.remove(mount.machinePath)
+      add(VT_WRITABLE, mount.machinePath, mount.real)
     }
     for device in ["null", "zero", "full", "random", "urandom", "tty"] {
       add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
@@ -252,6 +294,8 @@ package struct MachineImage: Hashable, Sendable {
     for (path, text) in files where isMachineProvided(path) { add(VT_FILE, path, text) }
     for (path, target) in Self.symlinks where isMachineProvided(path) { add(VT_SYMLINK, path, target) }
     for path in [Self.workingDirectory, "/dev/pts", "/sys/block"] { add(VT_DIRECTORY, path) }
+    // Older versions of glibc count these directories.
+    for cpu in 0..<cpus { add(VT_DIRECTORY, "/sys/devices/system/cpu/cpu\(cpu)") }
     guard container == nil else { return entries }
     if hostView.shows("/etc") {
       // Relative symlinks in the host's /etc still resolve correctly, because it is mounted at the same depth.

@@ -1,5 +1,4 @@
 import CFaultlineTracer
-import FaultlinePrimitives
 import FaultlineSockets
 
 /// Executes the socket calls of an isolated machine's programs on its network stack.

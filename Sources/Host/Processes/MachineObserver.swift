@@ -1,5 +1,4 @@
 import CFaultlineTracer
-import FaultlineConfiguration
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarios

@@ -102,6 +102,13 @@ package final class NodeDirectory {
     if let failure { throw failure }
   }
 
+  /// Returns the regular files of at most `size` bytes, with their relative paths.
+  func files(upTo size: Int) -> [(path: String, bytes: [UInt8])] {
+    var files: [(path: String, bytes: [UInt8])] = []
+    walk(before: { if $0.kind == S_IFREG, $0.status.st_size <= size { files.append(($0.path, $0.content.bytes)) } })
+    return files
+  }
+
   /// Removes all files, as if the disk had been replaced.
   func wipe() { restore(initial) }
 

@@ -120,10 +120,6 @@ package struct RecentOutput: Sendable {
 
   private var lines: ArraySlice<(text: String, at: Instant)> = []
 
-  /// Whether the program logged that a certificate is not yet valid. A server with this error keeps running but
-  /// cannot serve requests.
-  package private(set) var hasRejectedCertificate = false
-
   package init() {}
 
   package var last: String? { lines.last?.text }
@@ -131,7 +127,6 @@ package struct RecentOutput: Sendable {
   package mutating func append(_ line: String, at now: Instant) {
     guard !line.isEmpty else { return }
     lines.append((line, now))
-    if line.withCString({ strstr($0, "not yet valid") != nil }) { hasRejectedCertificate = true }
     if lines.count > Self.maxLines { lines.removeFirst() }
   }
 
@@ -222,10 +217,7 @@ package struct RecentOutput: Sendable {
       "no root", "Programs run as an unprivileged user, and cannot become root or another user"
     ),
     (#"(?i)\b(cuda|gpu|nvidia)|/dev/dri"#, "no GPU", "A node has no GPU"),
-    (
-      #"(?i)(certificate|x509).*not yet valid"#, "the date",
-      "A run starts on 1 January 2000, unless `clocks.start` sets another date"
-    ),
+    (#"(?i)(certificate|x509).*not yet valid"#, "the date", "A run starts at the date in `clocks.start`"),
     (#"(?i)no space left on device"#, "4 GiB of files", "A node can store at most 4 GiB of files"),
     (
       #"(?i)function not implemented|\bENOSYS\b"#, "system calls",

@@ -20,7 +20,7 @@ package struct TextPattern: Hashable, Sendable {
     self = pattern
   }
 
-  func matches(_ text: String) -> Bool { find(in: text) != nil }
+  package func matches(_ text: String) -> Bool { find(in: text) != nil }
 
   /// Whether the pattern matches within a fixed number of steps. A pattern that backtracks without end does not.
   package func matchesQuickly(_ text: String) -> Bool {

@@ -1,8 +1,10 @@
 import CFaultlineTracer
+import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineSockets
 import FaultlineSystem
 import Foundation
+import Synchronization
 
 /// Resource limits shared by all programs of a machine.
 package struct MachineLimits: Hashable, Sendable {
@@ -47,7 +49,7 @@ extension ProcessUsage {
 ///
 /// ptrace allows only one thread to control a process, so a machine and its programs must be used only from the
 /// thread that created the machine.
-package final class VirtualMachine: HostedMachine {
+package final class VirtualMachine {
   let machine: OpaquePointer
   /// The simulated network, or nil if the machine is not isolated and uses the host's network.
   package let network: MachineNetwork?
@@ -67,6 +69,7 @@ package final class VirtualMachine: HostedMachine {
     self.observer = observer
     tracker = AccessTracker(nil, workingDirectory: directory)
     var settings = vt_settings()
+    settings.cpus = 1
     if let tracker { settings.tracker = tracker.callback }
     machine = try Self.create(settings, directory: directory, limits, observer, logsCalls: logsCalls)
   }
@@ -97,6 +100,7 @@ package final class VirtualMachine: HostedMachine {
       settings.context = Unmanaged.passUnretained(network).toOpaque()
       settings.name = UnsafePointer(strings.keep(image.name))
       if let tracker { settings.tracker = tracker.callback }
+      settings.cpus = Int32(image.cpus)
       settings.ip = network.stack.ip
       settings.entries = entries.baseAddress
       settings.entry_count = entries.count
@@ -146,12 +150,19 @@ package final class VirtualMachine: HostedMachine {
 
   /// The reason why the host cannot run machines with a container image, or nil if it can.
   package static var overlayUnavailableReason: String? {
-    isolationUnavailableReason
-      ?? failure {
-        var image = MachineImage(name: "n1", hosts: [], mounts: [])
-        image.container = ContainerFiles(probing: "/usr/bin")
-        return try withoutPeers(image)
-      }
+    isolationUnavailableReason ?? overlayFailure(on: "/usr/bin")
+  }
+
+  private static let overlayFailures = Mutex<[String: String?]>([:])
+
+  /// The reason why a directory cannot be the lower layer of an overlay, such as a mount point inside it.
+  static func overlayFailure(on directory: String) -> String? {
+    if let known = overlayFailures.withLock({ $0[directory] }) { return known }
+    var image = MachineImage(name: "n1", hosts: [], mounts: [])
+    image.container = ContainerFiles(probing: directory)
+    let reason = failure { try withoutPeers(image) }
+    overlayFailures.withLock { $0[directory] = .some(reason) }
+    return reason
   }
 
   /// The prefix of the warning that is recorded when a program syncs a file outside the simulated disk.
@@ -164,13 +175,14 @@ package final class VirtualMachine: HostedMachine {
   /// The host path of the machine's root directory.
   package var root: String { "/proc/\(vt_pid(machine))/root/." }
 
+  /// Starts a program, which begins executing in the next turn. `seed` determines the random numbers that it gets.
   package func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
-    -> any HostedProcess
+    -> HostedProcess
   {
     Interruption.setHandler(vt_abandon_runs)
     vt_observe(machine, observer.interest)
     tracker?.track(command)
-    return try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
+    return try HostedProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
   }
 
   /// Returns the paths of the executables started since the last call. Also returns each argument as a path,
@@ -186,6 +198,11 @@ package final class VirtualMachine: HostedMachine {
       let process = text.prefix { $0 != "\t" }
       return (String(process), String(text.dropFirst(process.count + 1)))
     }
+  }
+
+  /// Returns the certificates that programs opened since the last call, and that were not valid yet.
+  package func takeFutureCertificates() -> [(path: String, validFrom: Nanoseconds)] {
+    take(VT_FUTURE_CERTIFICATES).map { (String($0.drop { $0 != " " }.dropFirst()), .seconds(Int64(atol($0)))) }
   }
 
   /// Returns the assertion messages that programs reported since the last call.
@@ -249,6 +266,7 @@ package final class VirtualMachine: HostedMachine {
     return !changed.isEmpty
   }
 
+  /// Runs the programs until all of them block. The clocks are in nanoseconds, and do not advance during the call.
   package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
     vt_observe(machine, observer.interest)
     let state = vt_run(machine, monotonic, wall)

@@ -5,7 +5,6 @@ import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking
 import FaultlineNode
-import FaultlineOutcomes
 import FaultlineSystem
 import FaultlineText
 import FaultlineWorkloads

@@ -1,7 +1,6 @@
 import ArgumentParser
 import FaultlineExecutor
 import FaultlineHTML
-import FaultlineOutcomes
 import FaultlineScenarioLanguage
 import FaultlineStore
 import FaultlineStrategies

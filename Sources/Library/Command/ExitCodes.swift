@@ -2,7 +2,6 @@ import ArgumentParser
 import FaultlineArtifacts
 import FaultlineExecutor
 import FaultlineObservability
-import FaultlineOutcomes
 import FaultlineRecordings
 import FaultlineStore
 

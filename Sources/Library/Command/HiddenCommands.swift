@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineExecutor
 import FaultlineRun
 import FaultlineRunner
 import FaultlineStrategies

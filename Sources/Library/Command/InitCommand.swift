@@ -161,18 +161,21 @@ struct InitCommand: ParsableCommand {
 extension InitCommand {
   private static let checks = """
     # By default, this checks that nothing crashes, that no assertion fails, and that health checks recover.
-    # To check responses too, uncomment the `client` and `workload` lines.
-    # Built-in clients: etcd, http, mariadb, mongodb, mysql, nats, postgres, redis and zookeeper.
     """
   private static let rest = """
-    # workload: {type: register, clients: 3, keys: 3, think: 100ms}
-    # Your own tests can be the workload instead: {type: test, clients: 1, think: 1s}, with the client {test: {command: pytest /scenario}}
     # `hunt` chooses its own faults. A server that keeps its data only in memory needs this line:
     # hunt: {without: [crash, power]}
     # `run` injects the faults listed here:
     # faults: [{at: 2s, for: 3s, crash: random}]
 
     """
+
+  private static func requests(to host: String) -> String {
+    """
+    # To check that the service answers again after each fault, name its requests and uncomment this line:
+    # workload: {type: http, requests: ["GET http://\(host):8000/"], clients: 1, think: 500ms, timeout: 10s}
+    """
+  }
 
   func serverScenario() throws -> String {
     if let compose {
@@ -183,13 +186,19 @@ extension InitCommand {
         # Image overrides, keyed by service name or image name:
         # images: {app: ./app.tar}
         \(Self.checks)
-        # client: {builtin: http, servers: [app], options: {port: 8000, path: /keys/}}
+        \(Self.requests(to: "app"))
         \(Self.rest)
         """
     }
     let names = ["etcd", "mariadb", "mongodb", "mysql", "nats", "postgres", "redis", "zookeeper"]
-    let client =
-      names.first { (image ?? command[0]).contains($0.prefix(5)) } ?? "http, options: {port: 8000, path: /keys/}"
+    let store = names.first { (image ?? command[0]).contains($0.prefix(5)) }
+    let workload = store.map {
+      """
+      # To check the data too, uncomment these lines, and add `linearizable` to `expect`:
+      # cluster.server.client: {builtin: \($0)}
+      # workload: {type: register, clients: 3, keys: 3, think: 100ms}
+      """
+    }
     return """
       faultline: 1
       name: \(name)
@@ -204,9 +213,10 @@ extension InitCommand {
           \(try programKeys().joined(separator: "\n    "))
           # The run begins when each node listens on a port.
           ready: {any_port_timeout: 20s}
-          # client: {builtin: \(client)}
-      # Add `linearizable` for the workload `register`.
+        # For a service with dependencies, replace `nodes` with roles:
+        # roles: {app: {server: {after: db}}, db: {server: {command: redis-server --protected-mode no}}}
       expect: [safety]
+      \(workload ?? Self.requests(to: "n1"))
       \(Self.rest)
       """
   }

@@ -113,6 +113,10 @@ struct ReplayCommand: AsyncParsableCommand {
     guard changes.isEmpty else {
       return CommandError(.badInput, "\(directory.path): cannot be replayed: \(changes.joined(separator: "; "))")
     }
+    if let reason = summary?.nondeterminismReason {
+      let message = "\(directory.path): the run differs \(from), because \(reason)"
+      return CommandError(ExitStatus(.nondeterminism), message)
+    }
     let same =
       summary?.machine == nil ? "" : ", although the executables, the kernel and the processor are the same"
     return CommandError(
@@ -167,10 +171,10 @@ extension Run {
   /// Loads a run like `init(at:seed:)`, and rejects it unless its nodes have simulated machines.
   init(ofRealProgramsAt path: String, seed: UInt64?) throws {
     try self.init(at: path, seed: seed)
-    guard scenario.cluster.program.processes?.isRealTime != false else { return }
+    guard scenario.cluster.program.processes == nil else { return }
     throw CommandError(
       .badInput,
-      "\(path): only real programs on virtual time have machines; use `inspect` without --dump for other programs")
+      "\(path): only real programs have machines; use `inspect` without --dump for other programs")
   }
 }
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineConfiguration
-import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarios

@@ -19,7 +19,9 @@ package struct RunCommand: AsyncParsableCommand {
       given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS override the \
       scenarios' sampling and propagation settings.
 
-      `run compose.yaml -- pytest tests` runs a test suite in the simulation. Its tests can start and stop faults. See \
+      `run --seeds 1..100 -- pytest tests` finds flaky tests without a scenario: it runs any test command on virtual \
+      time, with a different thread schedule for each seed. See docs/how-to/existing-tests.md. With \
+      `run compose.yaml -- pytest tests`, the tests run against services, and can start and stop faults. See \
       docs/how-to/fault-tests.md.
 
       With --resume, --shard or --engine slurm, the results are stored and printed like those of a sweep.
@@ -35,12 +37,14 @@ package struct RunCommand: AsyncParsableCommand {
   // One array, because ArgumentParser rejects a second one in debug builds, even if it follows `--`.
   @Argument(
     help: ArgumentHelp(
-      "Scenario files and directories. After --, a test command to run against their servers in place of the workload.",
+      "Scenario files and directories. After --, a test command to run alone, or against their servers.",
       valueName: "paths"),
     completion: .file(extensions: ["yaml", "yml"]))
   var positionals: [String]
 
-  package var paths: [String] { positionals.dropLast(tests.count) }
+  package var paths: [String] { isAlone ? [ScenarioFiles.withoutServers] : positionals.dropLast(tests.count) }
+  /// Whether there is a test command, but no scenario.
+  private var isAlone: Bool { !tests.isEmpty && positionals.count == tests.count }
   private var tests: [String] { Array(CommandLine.arguments.drop { $0 != "--" }.dropFirst()) }
 
   @Option(help: "Override the scenario's random seed.")
@@ -58,7 +62,9 @@ package struct RunCommand: AsyncParsableCommand {
   var twice = false
 
   @Option(
-    help: "Which runs to store artifacts for. The default is 'all' for up to 32 runs and 'failures' for more.")
+    help:
+      "Which runs to store artifacts for. The default is 'all' for up to 32 runs and 'failures' for more, or without a scenario."
+  )
   var artifacts: Artifacts?
 
   @Flag(
@@ -84,7 +90,9 @@ package struct RunCommand: AsyncParsableCommand {
   package init() {}
 
   package func validate() throws {
-    guard !paths.isEmpty else { throw ValidationError("Missing expected argument '<paths> ...'") }
+    if isAlone, campaign.needsStore {
+      throw ValidationError("--resume, --shard and --engine slurm need a scenario")
+    }
     guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds are mutually exclusive") }
     guard campaign.needsStore, twice || logging.log || artifacts != nil else { return }
     throw ValidationError(
@@ -97,7 +105,7 @@ package struct RunCommand: AsyncParsableCommand {
   }
 
   package mutating func run() async throws {
-    let suite = try tests.isEmpty ? nil : SuiteCommand(tests)
+    let suite = try tests.isEmpty ? nil : SuiteCommand(tests, isAlone: isAlone)
     guard !campaign.needsStore else { return try runWithStore(suite) }
     let applied = try allSettings(with: suite)
     settings.texts = try OTelEnvironment().settings() + settings.texts
@@ -112,11 +120,20 @@ package struct RunCommand: AsyncParsableCommand {
       throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(count), "run"))")
     }
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    runner.options = options(keeping: artifacts ?? (count <= Self.maxRunsWithFiles ? .all : .failures))
+    runner.options = options(keeping: artifacts ?? (count <= Self.maxRunsWithFiles && !isAlone ? .all : .failures))
     runner.failsFast = campaign.failFast
     runner.log = logging.log ? try logging.printer(for: files[0].scenario) : nil
+    // Tests that pass leave nothing in their project. `rmdir` removes only empty directories.
+    let created = ["results/runs/tests", "results/runs", "results"].filter {
+      isAlone && !CommandResolver.exists($0)
+    }
+    defer { for path in created { rmdir(path) } }
     try runner.options.directory.map(RunStore.init)?.prepare()
-    if let junit = campaign.output.junit { try OutputFile.prepare(junit) }
+    if let junit = campaign.output.junit {
+      try OutputFile.prepare(junit)
+      // The tests must see the same files now as when a failure is reproduced.
+      if suite != nil, !CommandResolver.exists(junit) { try OutputFile.write([], to: junit) }
+    }
     Interruption.listen()
     FreedMemory.keepForNextRun()
     if seed == nil, seeds == nil { try runner.chooseSeedsOfFindings() }

@@ -45,16 +45,17 @@ struct RunPrinter {
     let reasons = results.inconclusiveReasons
     let (style, width) = format
     let isInterrupted = results.stop == .interrupted
-    if !isInterrupted { logNotes(on: results, wasRepeated: wasRepeated) }
+    let ranNoTest = summaries.count == 1 && runner.ranNoTest(summaries[0])
+    if !isInterrupted, !ranNoTest { logNotes(on: results, wasRepeated: wasRepeated) }
     // The summary of a single run has its own warning.
     if output.quiet || runs.count > 1 { warnIfNotReproducible(summaries) }
     if isInterrupted {
       // Ignore write errors here, so that the interruption is still reported.
       try? print(SummaryText.failuresText(summaries, style: style, width: width))
       Terminal.log("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
-    } else if output.quiet {
+    } else if output.quiet || ranNoTest && summaries[0].tests.isEmpty {
       try print(SummaryText.failuresText(summaries, inconclusiveReasons: reasons, style: style, width: width))
-    } else if runs.count > 1, !summaries.isEmpty {
+    } else if summaries.count > 1 {
       try print(SummaryText.sweepText(summaries, inconclusiveReasons: reasons, style: style, width: width))
     } else {
       try print(summaries.map { SummaryText.text($0, style: style, width: width) }.joined())
@@ -102,7 +103,8 @@ struct RunPrinter {
         tests
         + unexplained.map { JUnitXML.Case($0.summary, symptom: $0.symptom, attachment: attachment($0.summary)) }
       xml.suite(
-        scenario: runs[0].summary.scenario, settings: settings.joined(separator: ", "), file: file ?? "",
+        scenario: runs[0].summary.scenario, settings: settings.joined(separator: ", "),
+        file: file == ScenarioFiles.withoutServers ? "" : file ?? "",
         cases: cases)
     }
     xml.suite(inconclusiveReasons: results.inconclusiveReasons)

@@ -1,5 +1,4 @@
 import ArgumentParser
-import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarios

@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineArtifacts
-import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage

@@ -1,6 +1,5 @@
 import FaultlineHistories
 import FaultlineHosted
-import FaultlineNode
 import FaultlinePrimitives
 
 /// A client request and its reply.

@@ -2,12 +2,10 @@ import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineHosted
 import FaultlineNode
-import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineTelemetry
 
 /// A simulated cluster of your nodes, with its faults, client requests and rules to check. The nodes conform to
 /// `Node` or `FastProgram`.

@@ -3,7 +3,6 @@ import FaultlineEngine
 import FaultlineHosted
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
-import FaultlineScenarios
 
 /// A node that the command line can run like a built-in program, for example in scenario files and sweeps.
 ///

@@ -1,6 +1,5 @@
 import FaultlineArtifacts
 import FaultlineEngine
-import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineText

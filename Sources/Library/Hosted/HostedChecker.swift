@@ -2,7 +2,6 @@ import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineTelemetry
 
 /// A request and the reply to it.
 package struct HostedOperation: Sendable {

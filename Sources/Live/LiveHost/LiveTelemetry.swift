@@ -1,7 +1,6 @@
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineTelemetry
-import FaultlineText
 import Synchronization
 
 /// Collects the spans and metrics of a real process. To bound memory use, finished spans are dropped and counted

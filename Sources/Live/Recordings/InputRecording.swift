@@ -1,6 +1,5 @@
 import FaultlineCompression
 import FaultlineConfiguration
-import FaultlineHealing
 import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives

@@ -1,4 +1,3 @@
-import FaultlineIdentity
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft

@@ -1,6 +1,5 @@
 import FaultlineControlLoop
 import FaultlineHealing
-import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRouting

@@ -1,6 +1,4 @@
 import FaultlineControlLoop
-import FaultlineHealing
-import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry

@@ -3,7 +3,6 @@ import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
 import FaultlineMembership
-import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft

@@ -72,6 +72,9 @@ extension RunStore.File {
       ]
     }
     let output = recording.output.lines.isEmpty ? [] : [RunStore.File(OutputLog.name, OutputLog.file(recording))]
+    let written = result.writtenFiles.sorted { $0.key < $1.key }.map {
+      RunStore.File("\(RunStore.writtenDirectory)/\($0)", $1)
+    }
     return [
       RunStore.File("summary.json", summary.summaryJSON()),
       RunStore.File("history.jsonl", HistoryLines.lines(recording)),
@@ -86,7 +89,7 @@ extension RunStore.File {
         TapeFile.name,
         TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),
       RunStore.File("scenario.yaml", Array(ScenarioWriter.yaml(scenario).utf8)),
-    ] + (explanation ?? []) + (proof ?? []) + output
+    ] + (explanation ?? []) + (proof ?? []) + output + written
   }
 }
 

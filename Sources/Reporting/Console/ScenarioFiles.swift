@@ -34,6 +34,10 @@ extension Scenario {
 package enum ScenarioFiles {
   /// The name of the file that lists the findings of the scenarios beside it.
   package static let findingsName = "findings.yaml"
+  /// Stands for the scenario of a test command that is given without one.
+  package static let withoutServers = "the test command"
+  private static let textWithoutServers =
+    "{faultline: 1, name: tests, duration: 1s, cluster: {nodes: 1, program: server, server: {threads: random}}}"
 
   /// Throws if two scenarios have the same name, because results are stored by name.
   package static func requireUniqueNames(_ files: [ScenarioFile]) throws {
@@ -57,7 +61,10 @@ package enum ScenarioFiles {
   package static func validate(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
     let settings = try Self.settings(settings)
     return try each(paths) { path throws(ScenarioError) in
-      let scenario = try ScenarioReader.read(path: path, settings: settings)
+      let scenario =
+        path == withoutServers
+        ? try ScenarioReader.read(text: textWithoutServers, file: path, settings: settings)
+        : try ScenarioReader.read(path: path, settings: settings)
       scenario.printWarnings(path)
       return ScenarioFile(path: path, scenario: scenario)
     }

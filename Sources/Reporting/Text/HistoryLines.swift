@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlineNode
-import FaultlineTelemetry
 
 /// Serializes the client history as JSON Lines, with one event per line in virtual time order. The output contains
 /// everything that an external checker needs.

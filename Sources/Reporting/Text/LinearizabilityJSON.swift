@@ -1,5 +1,4 @@
 import FaultlineConsistency
-import FaultlineHistories
 
 /// Serializes the explanation of a linearizability violation as a JSON object with these members:
 ///

@@ -1,4 +1,3 @@
-import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineTelemetry
 

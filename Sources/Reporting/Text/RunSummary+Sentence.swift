@@ -8,8 +8,9 @@ extension RunSummary {
   /// term 5`. Callers prepend the scenario name or seed. Has no final period, and uses U+00A0 between numbers and
   /// units.
   package var sentence: String {
-    guard let nondeterminismReason, verdict != .nondeterminism else { return outcome }
-    return "\(outcome); it may not be reproducible, because \(nondeterminismReason)"
+    guard let nondeterminismReason else { return outcome }
+    let warning = verdict == .nondeterminism ? "" : "; it may not be reproducible"
+    return "\(outcome)\(warning), because \(nondeterminismReason)"
   }
 
   private var outcome: String {

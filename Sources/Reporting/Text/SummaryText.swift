@@ -17,6 +17,7 @@ package enum SummaryText {
     page.faults(summary)
     page.properties(summary.marks)
     page.incidents(summary)
+    page.differences(in: [summary])
     page.footer(summary)
     return page.terminal.text
   }
@@ -187,6 +188,22 @@ package struct TerminalReport {
         StyledText("↯", idle ? tone : .accent), fault.name,
         [StyledText(often, .faint), StyledText(" — "), StyledText(fault.inWords, tone)])
     }
+  }
+
+  /// Lists the last differences from Linux that runs met before they failed without any fault.
+  mutating func differences(in summaries: [RunSummary], listed: Int = 5) {
+    let failures = summaries.filter { summary in
+      let neverWorked = summary.expectations.contains {
+        [Finding.limit, Finding.liveness, Finding.service].contains($0.name) && $0.outcome == .inconclusive
+      }
+      return (summary.verdict == .violation || neverWorked) && summary.faults.allSatisfy(\.occurrences.isEmpty)
+    }
+    let all = failures.flatMap(\.approximations).grouped(by: \.what).map(\.key)
+    guard !all.isEmpty else { return }
+    terminal.gap()
+    let share = all.count > listed ? " (\(listed) of \(all.count); summary.json has all)" : ""
+    terminal.line([StyledText("No fault was injected. The programs met these differences from Linux\(share):")])
+    for sentence in all.suffix(listed) { terminal.line([StyledText("- \(sentence)", .faint)], hanging: 4) }
   }
 
   mutating func footer(_ summary: RunSummary) {
@@ -402,7 +419,8 @@ extension SummaryText {
     let hasTests = summaries.contains { !$0.tests.isEmpty }
     if scenarios.count == 1, !hasTests { page.sweepMeasures(summaries, title: scenarios[0].name) }
     for scenario in scenarios { page.tests(of: scenario.runs) }
-    page.failures(summaries, inconclusiveReasons, listed: listed)
+    let unexplained = summaries.filter { !$0.hasOnlyFailedTests }
+    page.failures(unexplained, inconclusiveReasons, listed: listed)
     page.sweepVerdict(summaries, scenarios, isInconclusive: !inconclusiveReasons.isEmpty)
     return page.terminal.text
   }
@@ -511,13 +529,18 @@ extension TerminalReport {
       item(
         summary.verdict.mark, "\(summary.scenario), seed\u{A0}\(summary.seed)",
         [StyledText(" \(summary.sentence).")])
-      terminal.verbatim([StyledText(summary.replay, .accent)], indent: 4)
-      if let artifacts = summary.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
+      reproduction(of: summary)
     }
     if failing.count > listed {
       terminal.line(
         [StyledText("… and \(HumanFormat.count(UInt64(failing.count - listed))) more.", .faint)], indent: 4)
     }
+    differences(in: failing)
+  }
+
+  mutating func reproduction(of summary: RunSummary) {
+    terminal.verbatim([StyledText(summary.replay, .accent)], indent: 4)
+    if let artifacts = summary.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
   }
 
   /// Writes the minimum, median and maximum of each measure across runs. A measure with several observations per

@@ -6,7 +6,11 @@ package struct TestSummary {
   /// The worst result, and the run that had it.
   package let result: TestResult
   package let run: RunSummary
-  private let outcomes: [TestResult.Outcome]
+  /// The seeds with which the test had that outcome.
+  private let seeds: [UInt64]
+  private let runCount: Int
+
+  private static let maxListedSeeds = 12
 
   /// Returns a summary for each test, in the order in which the tests first ran.
   package static func all(in runs: [RunSummary]) -> [TestSummary] {
@@ -15,18 +19,22 @@ package struct TestSummary {
     return results.grouped(by: \.test.name).map { _, results in
       let worst = severities.lazy.compactMap { outcome in results.first { $0.test.outcome == outcome } }.first
       let (run, test) = worst ?? results[0]
-      return TestSummary(result: test, run: runs[run], outcomes: results.map(\.test.outcome))
+      // A run can have several tests of one name, or report only those that fail.
+      let seeds = Set(results.filter { $0.test.outcome == test.outcome }.map { runs[$0.run].seed })
+      return TestSummary(result: test, run: runs[run], seeds: seeds.sorted(), runCount: runs.count)
     }
   }
 
-  /// Describes the result, as in `failed in 2 of 20 runs, such as seed 7: assert 201 == 503`.
+  /// Describes the result, as in `failed in 2 of 20 runs (seeds 7, 12): assert 201 == 503`.
   package var sentence: String {
     var text = result.outcome.rawValue
-    let count = outcomes.count { $0 == result.outcome }
-    if outcomes.count > 1 {
-      let runs = HumanFormat.count(UInt64(outcomes.count), "run")
-      text += count == outcomes.count ? " in all \(runs)" : " in \(count) of \(runs)"
-      if result.outcome == .failed { text += ", such as seed \(run.seed)" }
+    if runCount > 1 {
+      let runs = HumanFormat.count(UInt64(runCount), "run")
+      text += seeds.count == runCount ? " in all \(runs)" : " in \(seeds.count) of \(runs)"
+      let listed =
+        seeds.prefix(Self.maxListedSeeds).map(String.init) + (seeds.count > Self.maxListedSeeds ? ["…"] : [])
+      let list = " (seed\(seeds.count == 1 ? "" : "s") \(listed.joined(separator: ", ")))"
+      if result.outcome == .failed { text += seeds.count == runCount ? ", so it may not be flaky" : list }
     } else if result.durationNS > 0, result.outcome != .skipped {
       text += " after \(HumanFormat.duration(result.durationNS))"
     }
@@ -45,15 +53,24 @@ package struct TestSummary {
   }
 }
 
+extension RunSummary {
+  /// Whether failed tests are all that is wrong with the run.
+  var hasOnlyFailedTests: Bool {
+    let violated = Set(expectations.filter { $0.outcome == .violated }.map(\.name))
+    return verdict == .violation && violated == [Finding.test] && violations.isEmpty
+  }
+}
+
 extension TerminalReport {
-  /// Writes one line for each test of a scenario's runs.
+  /// Writes one line for each test of a scenario's runs. Failed tests come last, with a run that reproduces each.
   mutating func tests(of runs: [RunSummary]) {
     let tests = TestSummary.all(in: runs)
     if !tests.isEmpty { terminal.gap() }
-    for test in tests {
+    for test in tests.filter({ $0.result.outcome != .failed }) + tests.filter({ $0.result.outcome == .failed }) {
       let outcome = test.result.outcome
       let mark = outcome == .skipped ? StyledText("-", .faint) : outcome.verdict.mark
       item(mark, test.result.name, [StyledText(" \(test.sentence)", outcome == .failed ? .plain : .faint)])
+      if outcome == .failed, runs.count > 1 { reproduction(of: test.run) }
     }
   }
 }

@@ -1,5 +1,4 @@
 import FaultlineConfiguration
-import FaultlinePrimitives
 
 extension DiskChange {
   /// The scenario keys for the default disk settings and for per-host overrides.

@@ -1,6 +1,5 @@
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineStorage
 
 /// A human-readable snapshot of a simulation.
 package struct Inspection: Sendable {

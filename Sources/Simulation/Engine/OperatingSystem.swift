@@ -62,10 +62,6 @@ package enum SystemNotification: Hashable, Sendable {
   /// The process with the given index must be woken up, because it is now allowed to start or has other work to do.
   case wakes(Int)
   case clusterIsReady
-  /// A request to end all faults and suppress new ones for the given duration.
-  case stopsFaults(for: Nanoseconds)
-  /// A request to continue the run for at least the given duration.
-  case needsTime(Nanoseconds)
 }
 
 /// The state of the server on a host.

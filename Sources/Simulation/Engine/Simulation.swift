@@ -330,7 +330,7 @@ extension Simulation {
 
   /// Prevents new faults from beginning. Active faults end as scheduled.
   package mutating func stopInjectingFaults() {
-    faults.stoppedUntil = .never
+    faults.isStopped = true
     faults.dropWaiting { _ in true }
   }
 

@@ -1,4 +1,3 @@
-import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineScenarios
 

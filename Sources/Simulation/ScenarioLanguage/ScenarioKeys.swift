@@ -258,7 +258,7 @@ extension ClockProfile {
     Key(
       "start", ["type": "string", "pattern": #"^\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\dZ)?$"#],
       "The wall-clock time at the start of the run: `2027-03-01` or `2027-03-01T12:00:00Z`, from 1980 to 2199. Trace and metric timestamps are unaffected."
-    ).otherwise("`2000-01-01`")
+    ).otherwise("`\(StartDate.text(StartDate.recent).prefix(10))` for real programs, otherwise `2000-01-01`")
     Key(
       "hosts", ScenarioSchema.hostOverrides(hostKeys),
       "Per-host clock overrides: `- {nodes: [n1], fast: 2%}`. Each needs `fast`, `slow` or `drift`, and can have an `offset`."

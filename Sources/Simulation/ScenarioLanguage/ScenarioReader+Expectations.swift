@@ -1,6 +1,5 @@
 import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineHistories
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios

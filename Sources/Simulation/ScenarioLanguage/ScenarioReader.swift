@@ -195,12 +195,6 @@ package enum ScenarioReader {
       if let trigger = fault.trigger { try processes.check(trigger, field.inner("when") ?? field) }
       if let trigger = fault.endTrigger { try processes.check(trigger, field.inner("until") ?? field) }
     }
-    let impossible = ["pause", "power", "wipe", "clock", "disk", "damage", "hold_thread", "io_error"]
-    guard processes.isRealTime, let fault = faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) })
-    else { return }
-    throw list.error(
-      "'\(fault.kind)' has no effect on a process that runs in real time"
-        + (processes.realTimeReason.map { ", which is required here: \($0)" } ?? "") + "; remove it")
   }
 
   /// Rejects misdirected writes if the nodes are real processes, since their files do not consist of records.

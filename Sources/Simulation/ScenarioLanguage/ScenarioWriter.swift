@@ -26,8 +26,7 @@ package enum ScenarioWriter {
     var ofDisks: Tree.Pairs = [("budget", .plain(scenario.diskBudget.rawValue))]
     if sections.hosts.program.isReal { ofDisks.append(("filesystem", .plain(scenario.fileSystem.rawValue))) }
     pairs.append(("disks", sections.perHost(scenario.disks, more: ofDisks) { DiskChange.keys.write($0.asChange) }))
-    let start: Tree.Pairs =
-      scenario.clockStart == .zero ? [] : [("start", .string(StartDate.text(scenario.clockStart)))]
+    let start: Tree.Pairs = scenario.clockStart.map { [("start", .string(StartDate.text($0)))] } ?? []
     pairs.append(("clocks", sections.perHost(scenario.clocks, more: start, ClockProfile.hostKeys.write)))
     if scenario.resources != ResourceProfile() {
       pairs.append(("resources", .map(ResourceProfile.keys.write(scenario.resources))))

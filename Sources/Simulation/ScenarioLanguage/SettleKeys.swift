@@ -1,5 +1,4 @@
 import FaultlineConfiguration
-import FaultlinePrimitives
 import FaultlineScenarios
 
 extension SettlePlan {

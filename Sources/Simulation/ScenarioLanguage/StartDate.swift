@@ -3,7 +3,10 @@ import FaultlinePrimitives
 import Foundation
 
 /// Parses and formats `clocks.start`, which is stored as an offset from 2000-01-01.
-enum StartDate {
+package enum StartDate {
+  /// The default for real programs, whose certificates must be valid. It is fixed, so that a command gives the same
+  /// digest tomorrow. Each release moves it.
+  package static let recent = offset(of: (try? Date("2027-01-01T00:00:00Z", strategy: .iso8601))!)
   private static let year2000 = Date(timeIntervalSince1970: 946_684_800)
 
   static func read(_ field: Field) throws(ScenarioError) -> Nanoseconds {
@@ -14,10 +17,12 @@ enum StartDate {
     guard ("1980"..<"2200").contains(whole), let date = try? Date.ISO8601FormatStyle().parse(whole),
       Date.ISO8601FormatStyle().format(date) == whole
     else { throw field.mismatch(expected: expected) }
-    return .seconds(Int64(date.timeIntervalSince(year2000)))
+    return offset(of: date)
   }
 
-  static func text(_ start: Nanoseconds) -> String {
+  private static func offset(of date: Date) -> Nanoseconds { .seconds(Int64(date.timeIntervalSince(year2000))) }
+
+  package static func text(_ start: Nanoseconds) -> String {
     Date.ISO8601FormatStyle().format(year2000 + Double(start.count / 1_000_000_000))
   }
 }

@@ -114,8 +114,8 @@ package struct ProcessReport: Sendable {
   package var startedFiles: Set<String> = []
   /// The deviations from Linux behavior, in the order in which programs first encountered them.
   package private(set) var approximations: [Approximation] = []
-  /// A possible explanation to append to a failure message; nil if there is none.
-  package var remark: String?
+  /// The newest of the certificates that were not valid yet when a program opened them, with its start in Unix time.
+  package var futureCertificate: (path: String, validFrom: Nanoseconds)?
   /// The reasons why the run is inconclusive, one sentence each.
   package var inconclusiveReasons: [String] = []
   /// One sentence for each fault trigger that was never reached.
@@ -144,6 +144,8 @@ package struct ProcessReport: Sendable {
   package var dependencies: [Dependency] = []
   /// Nil unless the run has begun a test suite.
   package var tests: [TestResult]?
+  /// The content of the files that the tests wrote in their project, keyed by relative path.
+  package var writtenFiles: [String: [UInt8]] = [:]
   package var exported = ExportedTelemetry()
   /// The packet capture in pcap format; empty unless enabled by `TelemetryPlan.capturesPackets`.
   package var capture: [UInt8] = []

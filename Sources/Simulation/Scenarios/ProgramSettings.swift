@@ -94,10 +94,6 @@ package protocol ProcessSettings: OverridableSettings {
   var hasServices: Bool { get }
   /// Whether commands can run on a node alongside its program.
   var runsCommands: Bool { get }
-  /// Whether the processes run in real time.
-  var isRealTime: Bool { get }
-  /// The reason for falling back to real time when the scenario did not request it; nil if there is no fallback.
-  var realTimeReason: String? { get }
   /// Returns the settings with paths relative to `directory`, so that a scenario file stored there is portable.
   func portable(in directory: String) -> Self
   /// Returns the settings with an option turned on; nil if a hunt leaves that option of the program alone.

@@ -28,8 +28,8 @@ package struct Scenario: Hashable, Sendable {
   /// The file system semantics for real programs.
   package var fileSystem = FileSystemRules.ext4
   package var clocks: PerHost<ClockProfile>
-  /// The run's start date, as an offset from 2000-01-01.
-  package var clockStart = Nanoseconds.zero
+  /// The run's start date, as an offset from 2000-01-01; nil for the program's default.
+  package var clockStart: Nanoseconds?
   package var resources = ResourceProfile()
   package var telemetry = TelemetrySettings()
   /// The identity system that authenticates messages; nil if all messages are accepted.
@@ -553,7 +553,7 @@ extension Scenario {
     plan.services = cluster.program.about.services.count
     plan.resources = resources
     plan.diskBudget = diskBudget
-    plan.clockStart = clockStart
+    plan.clockStart = clockStart ?? .zero
     plan.choices = choices
     plan.recordsFaultTimeline = evaluatesGroup
     plan.stopsAtViolation = onViolation == .stop

@@ -11,6 +11,8 @@ package struct ServiceCall: Hashable, Sendable {
   /// The time of the response, or of the end of the connection; nil if the run ended first.
   package var endedAt: Instant?
   package var isAnswered = false
+  /// Whether the request is plain HTTP/1.
+  package var isHTTP = false
 
   package init(from caller: Int, to callee: Int, port: UInt16, request: String?, at: Instant) {
     self.caller = caller

@@ -1,4 +1,3 @@
-import FaultlineConfiguration
 import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives

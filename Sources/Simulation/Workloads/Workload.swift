@@ -54,7 +54,8 @@ extension AnyWorkload {
     Register(), Register.maelstrom, Register.reported, Echo(), UniqueIDs(), Broadcast(), GrowingSet(),
     Counter.strict, Counter.growing, Counter.signed, Log(), RandomTransactions.lists, RandomTransactions.registers,
     LongFork(),
-    Bank(), FullSet(), Queue.exact, Queue.total, Lock.plain, Lock.fenced, Watch(), TestRuns(), TestSuite(),
+    Bank(), FullSet(), Queue.exact, Queue.total, Lock.plain, Lock.fenced, Watch(), HTTPRequests(), TestRuns(),
+    TestSuite(),
   ]
 }
 

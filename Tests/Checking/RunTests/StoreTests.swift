@@ -102,7 +102,7 @@ struct StoreTests {
       let other = RunStore(root: "\(root)/runs")
       #expect(throws: RunStore.WriteError.self) {
         try other.write(
-          [.init("a", [1]), .init("no/such/folder", [2])], scenario: "s", seed: 1, digest: Self.digest)
+          [.init("a", [1]), .init("a/below-a-file", [2])], scenario: "s", seed: 1, digest: Self.digest)
       }
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/runs/s").isEmpty)
     }

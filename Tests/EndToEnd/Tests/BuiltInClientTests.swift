@@ -5,8 +5,6 @@ import Testing
 struct BuiltInClientTests {
   private typealias Script = [(response: String, outcome: String)]
 
-  private static let hasRedisPy = FileManager.default.fileExists(atPath: "/usr/lib/python3/dist-packages/redis")
-
   /// Answers the nth request with the nth response of `responses.json`, in two packets. A response that ends with
   /// `CLOSE` or `RESET` also ends the connection. The last response is repeated.
   private static let server = """
@@ -84,9 +82,7 @@ struct BuiltInClientTests {
       ])
   }
 
-  @Test(
-    "The Redis clients agree on which errors are failures",
-    arguments: hasRedisPy ? ["redis", "redis-py"] : ["redis"])
+  @Test("The Redis client knows which errors are failures", arguments: ["redis"])
   func redisOutcomes(client: String) throws {
     let rejections = ["READONLY", "LOADING", "MASTERDOWN", "NOREPLICAS", "MISCONF", "MOVED", "CLUSTERDOWN"]
     try Self.check(

@@ -55,7 +55,8 @@ struct ClusterTests {
     let workspace = try Workspace(
       """
       server: {command: 'echo a2 leads; sleep 999'},
-      roles: {a: {count: 3, server: {leader: {from: '${name} leads'}}}, b: {count: 3, server: {leader: {command: 'test ${name} = b3'}}}}
+      roles: {a: {count: 3, server: {leader: {from: '${name} leads'}}}, 
+        b: {count: 3, server: {values: {role: {command: 'echo ${name}', names: {b3: leader}}}}}}
       """,
       "faults: [{at: 2s, for: 1s, crash: {role: a, select: leader}}, {at: 5s, for: 1s, crash: {role: b, select: leader}}]"
     )

@@ -26,6 +26,21 @@ struct ComposeFeatureTests {
     #expect(!files.contains { String(decoding: $0, as: UTF8.self).contains("swordfish") })
   }
 
+  @Test("Volumes with one name are one volume, and a service resolves with the name of its network")
+  func engineNames() throws {
+    let project = try ComposeProject(
+      """
+      name: shop
+      services:
+        a: {image: ./root, volumes: ['v:/v'], command: sh -c 'echo shared >/v/f; httpd -f -p 81'}
+        b: {image: ./root, volumes: ['w:/v'], command: sh /b}
+      volumes: {v: , w: {name: shop_v}}
+      x-faultline: {duration: 2s}
+      """, files: ["root/b": "sleep 1; nc a.shop_default 81 </dev/null && echo say $(cat /v/f); httpd -f"])
+    let result = try project.run()
+    #expect(try result.status == 0 && project.printedLines() == ["shared"], "\(result.text)")
+  }
+
   @Test("TCP sysctls apply to a service and its sidecar")
   func sysctls() throws {
     let project = try ComposeProject(
@@ -128,5 +143,21 @@ struct ComposeFeatureTests {
       ["validate", "compose.yaml", "--show"],
       environment: ["PATH": "\(project.directory)/tools", "FAULTLINE_BUILDER": "docker"])
     #expect(result.status == status && result.text.contains(words), "\(result.text)")
+  }
+
+  @Test("The exit code of a client's test is an expectation")
+  func command() throws {
+    let project = try ComposeProject(
+      """
+      services: {db: {image: ./root, command: sh -c 'exec httpd -f'}}
+      x-faultline:
+        client: {image: ./root, test: {command: 'sleep 2; nc db 80 </dev/null'}}
+        workload: {type: test, clients: 1, think: 1s}
+      """)
+    let calm = try project.run()
+    let broken = try project.run("faults=[{at: 4s, for: 5s, crash: db}]")
+    #expect(calm.status == 0 && calm.output.contains("the test passed"), "\(calm.text)")
+    #expect(broken.status == 1 && broken.output.contains("refused"), "\(broken.text)")
+    #expect(try project.run("workload.timeout=3s", "faults=[{at: 4s, for: 5s, pause: db}]").status == 2)
   }
 }

@@ -155,15 +155,6 @@ struct ExternalTests {
       print(json.dumps({"src": "", "dest": message["src"], "body": reply}), flush=True)
     """
 
-  @Test("A real-time run is checked and reports that it is not reproducible")
-  func realTime() throws {
-    try Tool.within { directory in
-      let result = try run(Self.echo, "--set", "cluster.program.time=real", "--set", "duration=3s", in: directory)
-      #expect(result.status == 0, "\(result.output)\(result.errors)")
-      #expect(result.output.contains("ran in real time"))
-    }
-  }
-
   @Test("Nodes can run different programs, and a rolling restart deploys a new version")
   func versions() throws {
     try Tool.within { directory in

@@ -26,14 +26,44 @@ struct GoRuntimeTests {
     }
     """
 
-  @Test("The monitor thread sleeps while idle, and wakes when a goroutine blocks on the disk")
-  func monitor() throws {
-    let workspace = try Workspace(
-      "nodes: 1, server: {command: /scenario/main}", "disks: {sync: 500ms}", files: ["main.go": Self.source])
+  private func makeWorkspace(_ source: String, _ keys: String = "") throws -> Workspace {
+    let workspace = try Workspace("nodes: 1, server: {command: /scenario/main}", keys, files: ["main.go": source])
     let build = try Process.run(
       URL(fileURLWithPath: "/usr/bin/go"),
       arguments: ["build", "-o", "\(workspace.directory)/main", "\(workspace.directory)/main.go"])
     build.waitUntilExit()
+    return workspace
+  }
+
+  /// kube-apiserver spins in this way while it starts. With several CPUs, the thread that closes `done` needs a
+  /// lock that the spinning thread holds half of the time.
+  @Test("A select that spins is preempted at a repeatable point", .slow, arguments: [1, 4])
+  func spinningSelect(cpus: Int) throws {
+    let workspace = try makeWorkspace(
+      """
+      package main
+
+      import "time"
+
+      func main() {
+        closed, done := make(chan int), make(chan int)
+        close(closed)
+        go func() { time.Sleep(5 * time.Millisecond); close(done) }()
+        for spins := true; spins; { select { case <-closed: case <-done: spins = false } }
+        for i := 0; i < 64; i++ { select { case <-closed: print(0); case <-done: print(1) } }
+        println(" finished")
+        time.Sleep(time.Hour)
+      }
+      """)
+    let result = try workspace.faultline(
+      "run", "run.yaml", "--twice", "--no-gzip", "--set", "cluster.server.cpus=\(cpus)")
+    #expect(result.status == 0 && !result.text.contains("preempted"), "\(result.text)")
+    #expect(try workspace.log("finished").count == 1)
+  }
+
+  @Test("The monitor thread sleeps while idle, and wakes when a goroutine blocks on the disk")
+  func monitor() throws {
+    let workspace = try makeWorkspace(Self.source, "disks: {sync: 500ms}")
     let text = try workspace.faultline("run", "run.yaml", "--set", "duration=2s", "--log", "--log-kind", "call")
       .output
     #expect(text.matches(of: /nanosleep\(.*waits/).count < 50)

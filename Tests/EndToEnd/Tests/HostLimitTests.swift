@@ -21,6 +21,23 @@ struct HostLimitTests {
     #expect(run.text.contains("preempted") == (nanoseconds > 1_001), "\(run.text)")
   }
 
+  @Test("A computation of several seconds is not preempted for another thread's timer", .slow)
+  func longComputation() throws {
+    // The speed of the host determines how many rounds take four seconds.
+    let start = ContinuousClock.now
+    let sample = "import hashlib; hashlib.pbkdf2_hmac('sha256', b'a', b'b', 2_000_000)"
+    try Process.run(URL(fileURLWithPath: ServerRun.python), arguments: ["-c", sample]).waitUntilExit()
+    let rounds = Int(2_000_000 * (Duration.seconds(4) / (ContinuousClock.now - start)))
+    let run = try ServerRun(
+      """
+      import hashlib, threading
+      threading.Thread(target=lambda: [sleep(0.05) for _ in range(99)]).start()
+      hashlib.pbkdf2_hmac("sha256", b"a", b"b", \(rounds))
+      print("done")
+      """, "duration=1s")
+    #expect(run.lines == ["done"] && !run.text.contains("preempted"), "\(run.text)")
+  }
+
   @Test("Clock reads never make time go backward, or a timer fire early")
   func clockReads() throws {
     let run = try ServerRun(

@@ -220,7 +220,7 @@ struct HuntFeedbackTests {
       "workload: {type: register, clients: 1, keys: 1, mix: {get: 100%}, think: 300ms, start: 1s}",
       "faults: [{at: 2s, for: 3s, pause: n1}]")
     _ = try workspace.run()
-    #expect(try workspace.log(#""error":"timeout""#).count == 2 && workspace.log("killed at the timeout").isEmpty)
+    #expect(try workspace.log("(timed out)").count == 2 && workspace.log("killed").isEmpty)
     #expect(try workspace.log(#""type":"#).last?.contains(#""ok""#) == true)
   }
 

@@ -136,11 +136,43 @@ struct MachineTests {
     #expect(run.result.status == 2 && run.text.contains(limit), "\(run.text)")
   }
 
-  @Test("A failure names a certificate that is not yet valid, and quotes an indented error")
+  @Test("A failure quotes an indented error")
   func explanations() throws {
-    let run = try ServerRun(
-      "print('x509: not yet valid'); sleep(9); print('starting'); print('  [ERROR] no node id'); sys.exit(1)")
-    #expect(run.text.contains("date with `clocks.start`") && run.text.contains("no node id"), "\(run.text)")
+    let run = try ServerRun("print('starting'); print('  [ERROR] no node id'); sys.exit(1)")
+    #expect(run.text.contains("no node id"), "\(run.text)")
+  }
+
+  @Test(
+    "A certificate that is newer than the run is named, and excuses only the failures that it causes",
+    arguments: [
+      ("openssl verify -CAfile $C $C >/dev/null 2>&1 && sleep 99", "[]", Int32(2)),
+      ("sleep 2; openssl verify -CAfile $C $C >/dev/null 2>&1 && sleep 99", "[{at: 1s, for: 1s, pause: n1}]", 2),
+      ("cat $C; false", "[]", 1),
+      ("cat $C; mkdir lock && sync && sleep 99", "[{at: 1s, for: 1s, crash: n1}]", 1),
+    ])
+  func newCertificate(script: String, faults: String, status: Int32) throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: sh /scenario/node.sh}", files: ["node.sh": "C=/scenario/new.pem; \(script)"])
+    let issue = "openssl req -x509 -newkey ed25519 -noenc -subj /CN=n1 -keyout key -out new.pem"
+    try Tool.run(["-c", issue], in: workspace.directory, program: "/bin/sh")
+    let settings = ["clocks.start=2020-01-01", "duration=5s", "faults=\(faults)"].flatMap { ["--set", $0] }
+    let result = try Tool.run(["run", "run.yaml", "--no-report"] + settings, in: workspace.directory)
+    #expect(result.status == status && result.text.contains("set `clocks.start`"), "\(result.text)")
+  }
+
+  @Test("Real programs start at a recent date")
+  func recentDate() throws {
+    #expect(try ServerRun("import time; print(time.gmtime().tm_year >= 2027)").lines == ["True"])
+  }
+
+  @Test(
+    "Only a failure without faults lists the differences from Linux",
+    arguments: [
+      ("sys.exit(1)", "[]", true), ("", "[]", false), ("sys.exit(1)", "[{at: 1s, for: 1s, pause: n1}]", false),
+    ])
+  func differences(ending: String, faults: String, isListed: Bool) throws {
+    let run = try ServerRun("os.statvfs('/data'); sleep(3); \(ending)", "faults=\(faults)")
+    #expect(run.text.contains("statfs reports") == isListed, "\(run.text)")
   }
 
   @Test("Identifiers that differ in their leading zeros are different")

@@ -142,18 +142,6 @@ struct MaelstromTests {
     #expect(result.text.contains("have no operation '\(operation)'; expected get, put or cas"), "\(result.text)")
   }
 
-  @Test("A real-time run is flagged even with --quiet, and in its JUnit file")
-  func realTime() throws {
-    try Tool.within { directory in
-      let options = [
-        "--set", "cluster.program.time=real", "--set", "workload.timeout=5s", "--quiet", "--junit", "junit.xml",
-      ]
-      let result = try Self.run("plain", "echo", nodes: 1, options, in: directory)
-      #expect(result.errors.contains("ran in real time"))
-      #expect(try String(contentsOfFile: "\(directory)/junit.xml", encoding: .utf8).contains("ran in real time"))
-    }
-  }
-
   @Test("A run executes only once, even with an HTML report and an event log")
   func once() throws {
     try Tool.within { directory in

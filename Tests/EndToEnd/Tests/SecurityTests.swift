@@ -255,6 +255,23 @@ struct SecurityTests {
     }
   }
 
+  @Test("The virtual environment of a project does not replace the user's test command")
+  func virtualEnvironment() throws {
+    let project = try project()
+    let programs = project.directory + "/.venv/bin"
+    try FileManager.default.createDirectory(atPath: programs, withIntermediateDirectories: true)
+    try FileManager.default.copyItem(atPath: "/usr/bin/true", toPath: programs + "/false")
+    try Tool.within { outside in
+      let scenario = """
+        {faultline: 1, name: tests, extends: '\(project.directory)/compose.yaml', duration: 10ms, expect: [safety],
+          cluster: {server: {client: {suite: {command: ['false']}}}}, workload: {type: suite}}
+        """
+      try scenario.write(toFile: outside + "/tests.yaml", atomically: true, encoding: .utf8)
+      let result = try Tool.run(["run", "tests.yaml"], in: outside)
+      #expect(result.status != 0 && result.text.contains("exit code 1"), "\(result.text)")
+    }
+  }
+
   @Test("The tests see the working directory, also in a replay, and the services do not")
   func workingDirectoryOfTests() throws {
     try Tool.within { outside in

@@ -22,11 +22,13 @@ struct ServerHealingTests {
       """
       nodes: [n1, n2, n3, manager], server: {command: \(ServerRun.python) -S /scenario/server.py, ready: {port: 8080},
       files: {state: '{"leader": "n1", "index": 1, "all": ["n1", "n2", "n3"]}', metrics: 'size{db="a"} 1', health: ok},
-      membership: {status: {request: 'GET http://${node}:8080/state', leader: leader, log_index: index},
-        members: {request: 'GET http://${node}:8080/state', list: all}},
-      healing: {node: manager, metrics: 'GET http://${node}:8080/metrics', thresholds: {size: 5, silence: 1s},
-        sensors: {size: {metric: 'size{db="a"}', cause: bloated},
-          unhealthy: {check: [http: 'GET http://${node}:8080/health'], cause: sick}},
+      values: {leader: {request: &state 'GET http://${node}:8080/state', field: leader},
+        index: {request: *state, field: index}, all: {request: *state, field: all},
+        size: {request: 'GET http://${node}:8080/metrics', metric: 'size{db="a"}'},
+        health: {request: 'GET http://${node}:8080/health'}},
+      membership: {leader: leader, log_index: index, members: all},
+      healing: {node: manager, thresholds: {size: 5, silence: 1s},
+        sensors: {size: {value: size, cause: bloated}, unhealthy: {failing: health, cause: sick}},
         custom_remediations: {compact: [files: {write: {metrics: 'size{db="a"} 1'}}]},
         actions: {restart: [stop, start]}, playbook: {bloated: [rebuild, compact]}}}
       """, files: ["server.py": Self.server])
@@ -97,16 +99,16 @@ struct ServerHealingTests {
     let result = try workspace.run(
       "faults=[{at: 1s, for: 1s, files: {nodes: \(node), write: {health: exit}}}, "
         + "{at: 2s, for: 1s, files: {nodes: n1, write: {state: \(state)}}}]")
-    #expect(result.status == status && result.text.contains("foreground") == (status == 1), "\(result.text)")
+    #expect(result.status == status && !result.text.contains("foreground"), "\(result.text)")
   }
 
   @Test(
     "A mapping that never works is inconclusive", .slow,
     arguments: [
-      (#"healing.sensors.size.metric=size{db="b"}"#, "never found the metric"),
-      ("healing.sensors.unhealthy.check=[run: {command: 'false'}]", "never saw the check"),
-      ("membership.status.log_index=indx", "did you mean 'index'"),
-      ("membership.status.leader=boss", "no server named itself"),
+      (#"values.size.metric=size{db="b"}"#, "never read the value 'size'"),
+      ("values.health.request=GET http://${node}:8080/none", "never read the value 'health'"),
+      ("healing.sensors.size.value=all", "needs a number in the value 'all'"),
+      ("values.index.field=indx", "did you mean 'index'"), ("values.leader.field=boss", "no server named itself"),
     ])
   func blind(setting: String, reason: String) throws {
     let result = try workspace.run("cluster.server.\(setting)", "duration=3s")
@@ -116,7 +118,8 @@ struct ServerHealingTests {
   @Test(
     "An unknown name is rejected with a suggestion",
     arguments: [
-      ("sensors.sync_tim={mean: a}", "sync_time"), ("actions.restrat=[stop]", "restart"),
+      ("sensors.sync_tim={mean: a}", "sync_time"), ("sensors.size.value=sise", "size"),
+      ("actions.restrat=[stop]", "restart"),
       ("playbook.bloated=[compakt]", "compact"), ("actions.restart=[start: {variant: bose}]", "base"),
       ("actions.remove=[run: {command: 'echo ${leadr}'}]", "leader"),
     ])

@@ -98,7 +98,7 @@ struct ServerTests {
   func durability(faults: String, files: String) throws {
     let program = """
       import mmap
-      if os.path.exists("d"): print([open(f, "rb").read() for f in "abcd"], os.listdir("/tmp"))
+      if os.path.exists("d"): print([open(f, "rb").read() for f in "abcd"], [f for f in os.listdir("/tmp") if f == "t"])
       else:
           b, c, d, t = (os.open(f, os.O_RDWR | os.O_CREAT) for f in ["b.new", "c", "d", "/tmp/t"])
           os.write(b, b"a" * 9000); os.fsync(b); os.rename("b.new", "b")
@@ -126,9 +126,9 @@ struct ServerTests {
   @Test("Each node has its own clocks")
   func clocks() throws {
     let run = try ServerRun(
-      "import time; sleep(2); print(time.strftime('%F %T'))", nodes: 2,
+      "import time; sleep(2); print(time.strftime('%T'))", nodes: 2,
       "faults=[{at: 1s, clock: {nodes: n2, step: 1h}}]")
-    #expect(run.log == ["2.000 n1 2000-01-01 00:00:02", "2.000 n2 2000-01-01 01:00:02"])
+    #expect(run.log == ["2.000 n1 00:00:02", "2.000 n2 01:00:02"])
   }
 
   @Test("No host information leaks to a server")
@@ -140,7 +140,7 @@ struct ServerTests {
       sleep(5); open("f", "w").write("x"); sleep(5)
       print(int(os.stat("f").st_mtime), int(os.stat("/scenario/node.py").st_mtime))
       print(attempt(open, "/scenario/new", "w"), os.stat("f").st_dev == os.stat("/dev/shm").st_dev)
-      """)
+      """, "clocks.start=2000-01-01")
     #expect(
       run.lines == ["1 1000 /data 1 6.1.0 8388608", "16384 4194304 False", "946684805 946684800", "EROFS False"])
   }
@@ -204,6 +204,7 @@ struct ServerTests {
       ("create_connection(('1.1.1.1', 80))", "reach 1.1.1.1:80, but only hosts in the scenario are reachable"),
       ("gethostbyname('n9')", "Only the names of the scenario's hosts can be resolved"),
       ("os.fork() and sys.exit()", "A server must stay in the foreground"),
+      ("a = create_server(('', 80)); os.fork() and sys.exit()", "A server must stay in the foreground"),
     ])
   func ends(program: String, explanation: String) throws {
     let run = try ServerRun(program)

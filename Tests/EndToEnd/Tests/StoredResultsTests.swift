@@ -93,6 +93,23 @@ struct StoredResultsTests {
   }
 
   @Test(
+    "Only a new content or a lost permission aborts a command",
+    arguments: [
+      ("ln good link; chmod g+w good; touch good; cp good copy; mv copy good", Int32(2)), ("chmod a-r good", 65),
+      ("cp -p good old; echo ':    ' 1<>good; touch -r old good", 65),
+    ])
+  func concurrentInstallation(change: String, status: Int32) throws {
+    let workspace = try server(". /scenario/good")
+    let sweep = "$F sweep run.yaml --seeds 1..2 --jobs 1 --no-report --out o"
+    // The first sweep records the content, so that the result does not depend on when the second one starts.
+    let result = try shell(
+      "\(sweep); (sleep 2; \(change)) & \(sweep.replacing("1..2", with: "1..99999 --for 4s"))",
+      in: workspace.directory)
+    // A sweep that reaches its time limit is inconclusive.
+    #expect(result.status == status, "\(result.text)")
+  }
+
+  @Test(
     "Changing an image or volume invalidates results", .slow, .enabled(if: ComposeProject.isSupported),
     arguments: [("root/etc/a", "a container image"), ("app/a", "app/a")])
   func containers(file: String, name: String) throws {
@@ -109,7 +126,6 @@ struct StoredResultsTests {
     "Changing a module of a Maelstrom node or a policy invalidates results", .slow,
     arguments: [
       "nodes: 1, program: {command: [sh, node.sh]}", "nodes: 1, program: {command: [sh, node.sh], isolated: false}",
-      "nodes: 1, program: {command: [sh, node.sh], time: real}",
       "nodes: 4, program: mesh, mesh: {healing: {policy: {command: [sh, node.sh]}}}",
     ])
   func otherPrograms(cluster: String) throws {

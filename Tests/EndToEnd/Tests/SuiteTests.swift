@@ -52,7 +52,7 @@ struct SuiteTests {
       """
     let result = try run(Self.pytest, options: ["--seeds", "1..2"], files: ["test_a.py": tests])
     #expect(result.status == 1 && result.text.contains("test_good passed in all 2 runs"), "\(result.text)")
-    #expect(result.text.contains(/test_bad failed in all 2 runs, such as seed 1: FaultError: .*'nobody'/))
+    #expect(result.text.contains(/test_bad failed in all 2 runs, so it may not be flaky: FaultError: .*'nobody'/))
     #expect(result.junit.contains(#"tests="3" failures="1" errors="0" skipped="1""#), "\(result.junit)")
     #expect(result.junit.contains("--seed 1 -- /usr/bin/pytest-3 -q") && result.junit.contains("report.html]]"))
   }
@@ -178,15 +178,26 @@ struct SuiteTests {
     #expect(second.status == 1 && second.text.contains("test_two.py"), "\(second.text)")
   }
 
-  @Test("A program that is a symlink to a hidden file is a mistake of the scenario")
-  func hiddenProgram() throws {
-    let workspace = try Workspace("nodes: 1, server: {command: /scenario/python}")
+  @Test("A script of a virtual environment finds its interpreter by the host's path, behind a symlink")
+  func consoleScript() throws {
+    let workspace = try Workspace("nodes: 1, server: {command: /scenario/serve}")
     let other = try Workspace("")
-    try Tool.install(script: "sleep 9", as: "\(other.directory)/python")
+    let interpreter = "\(workspace.directory)/python"
+    try Tool.install(script: "#!\(interpreter)\nsleep 9999\n", as: "\(workspace.directory)/serve")
+    let missing = try workspace.run()
+    #expect(missing.status == 69 && missing.text.contains(interpreter), "\(missing.text)")
+    try Tool.install(script: "#!/bin/sh\nsleep 9999\n", as: "\(other.directory)/python")
     try FileManager.default.createSymbolicLink(
-      atPath: "\(workspace.directory)/python", withDestinationPath: "\(other.directory)/python")
+      atPath: interpreter, withDestinationPath: "\(other.directory)/python")
     let result = try workspace.run()
-    #expect(result.status == 69 && result.text.contains("add `mounts:"), "\(result.text)")
+    #expect(result.status == 0, "\(result.text)")
+  }
+
+  @Test("The pytest plugin needs no variable", .slow)
+  func emptyEnvironment() throws {
+    let result = try run(
+      ["env", "-i", "PYTHONPATH=src"] + Self.pytest, files: ["test_a.py": "def test_a(faults): pass"])
+    #expect(result.status == 0 && result.text.contains("test_a passed"), "\(result.text)")
   }
 
   @Test("A trigger can watch the output of a client")

@@ -26,7 +26,7 @@ private final class Tool {
   /// The pending syncs.
   var syncs: [WriteToken] = []
   let machine: VirtualMachine
-  var process: any HostedProcess
+  var process: HostedProcess
   /// The current virtual time, in nanoseconds.
   var now: Int64 = 0
   private let command: ProcessCommand
@@ -277,30 +277,5 @@ struct HostedProcessTests {
     } throws: {
       "\($0)" == "cannot start '/nowhere': No such file or directory"
     }
-  }
-}
-
-@Suite("Processes in real time")
-struct RealTimeProcessTests {
-  @Test("A process responds, and its children are terminated with it")
-  func children() throws {
-    let run = ScratchDirectory()
-    let marker = "31\(Int.random(in: 100_000...999_999))"
-    let machine = RealTimeMachine(directory: run.directory(for: "n1").path, since: .init())
-    let command = ProcessCommand(["/bin/sh", "-c", "sleep \(marker) & read line; echo got $line; wait"])
-    var process: (any HostedProcess)? = try machine.start(command, seed: 1, hasInput: true, mergesOutput: false)
-    process?.write(Array("hello".utf8))
-    var lines: [[UInt8]] = []
-    var now: Int64 = 0
-    while lines.isEmpty, now < 10_000_000_000 {
-      now = machine.run(monotonic: now, wall: now).next ?? now
-      lines = process?.takeLines() ?? []
-    }
-    #expect(lines == [Array("got hello".utf8)])
-    process = nil
-    let processes = try FileManager.default.contentsOfDirectory(atPath: "/proc").compactMap {
-      try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8)
-    }
-    #expect(!processes.contains { $0.hasPrefix("sleep\0\(marker)") })
   }
 }

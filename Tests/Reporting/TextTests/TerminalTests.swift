@@ -143,6 +143,8 @@ struct TerminalTests {
     strayed.verdict = .nondeterminism
     strayed.otherDigest = "ff"
     #expect(strayed.sentence.hasSuffix("first 0123456789abcdef0123456789abcdef, then ff"))
+    strayed.nondeterminismReason = "n1 was preempted"
+    #expect(strayed.sentence.hasSuffix("then ff, because n1 was preempted"))
   }
 
   @Test("A sweep summary counts verdicts, shows the first failures and counts the others")

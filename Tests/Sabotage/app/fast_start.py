@@ -45,23 +45,6 @@ class Suppress:
         return isinstance(error, self.kind)
 
 
-class GeneratorContext:
-    def __init__(self, generator):
-        self.generator = generator
-
-    def __enter__(self):
-        return next(self.generator)
-
-    def __exit__(self, kind, error, traceback):
-        with Suppress(StopIteration):
-            self.generator.throw(error) if error else next(self.generator)
-        return True
-
-
-def contextmanager(function):
-    return lambda *arguments, **options: GeneratorContext(function(*arguments, **options))
-
-
 def connect(host):
     """Returns a stream that reads from a new connection. Write to it with `send`."""
     connection = _socket.socket()
@@ -73,11 +56,11 @@ def send(stream, text):
     os.write(stream.fileno(), text.encode())
 
 
-json = Namespace(loads=loads, dumps=lambda value: "".join(encode(value, 0)), JSONDecodeError=JSONDecodeError)
+json = Namespace(loads=loads, dumps=lambda value, default=None: "".join(encode(value, 0)), JSONDecodeError=JSONDecodeError)
 sys.modules |= {
     "json": json,
     "json.decoder": json,
     "signal": _signal,
-    "contextlib": Namespace(suppress=Suppress, contextmanager=contextmanager),
+    "contextlib": Namespace(suppress=Suppress),
     "encodings.idna": Namespace(),
 }

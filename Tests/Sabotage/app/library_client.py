@@ -1,4 +1,4 @@
-"""A client on top of `faultline_client`, which builds the workloads from reads and conditional writes."""
+"""A client on top of `faultline_client` with only reads and conditional writes, from which Faultline builds the workloads."""
 
 from fast_start import connect, json, send
 
@@ -33,7 +33,7 @@ class LibraryClient(OptimisticClient):
         return self.call(workload="strings", f="write_if", value=[versions, texts])
 
     def perform(self, **operation):
-        return self.call(**operation) if operation["workload"] in ON_SERVER else super().perform(**operation)
+        return self.call(**operation) if operation["workload"] in ON_SERVER else NotImplemented
 
 
 serve(LibraryClient)

@@ -17,17 +17,11 @@ cluster:
     ready: {line: ready to serve client requests, port: 2379}
     leader: {from: became leader, until: became follower}
     client: {builtin: etcd}
-    membership:
-      status:
-        request: POST http://${node}:2379/v3/maintenance/status
-        leader: leader
-        log_index: raftAppliedIndex
-      members:
-        request: POST http://${node}:2379/v3/cluster/member/list
-        list: members
-        address: peerURLs
-        id: ID
-        learner: isLearner
+    values:
+      leader_id: {request: &status "POST http://${node}:2379/v3/maintenance/status", field: leader}
+      log_index: {request: *status, field: raftAppliedIndex}
+      member_list: {request: "POST http://${node}:2379/v3/cluster/member/list", field: members}
+    membership: {leader: leader_id, log_index: log_index, members: member_list, address: peerURLs, id: ID, learner: isLearner}
   variants:
     joining: {server: {environment: {ETCD_INITIAL_CLUSTER_STATE: existing}}}
 network: {latency: 1ms..3ms}

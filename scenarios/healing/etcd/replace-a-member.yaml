@@ -3,17 +3,15 @@ name: etcd-replace-a-member
 description: The leader of an etcd cluster is lost for good, and the control loop replaces it with a spare.
 extends: cluster.yaml
 cluster.nodes: [n1, n2, n3, n4, n5, manager]
+cluster.server.values.started: {request: &metrics "GET http://${node}:2379/metrics", metric: process_start_time_seconds}
+cluster.server.values.syncs: {request: *metrics, metric: etcd_disk_wal_fsync_duration_seconds}
+# A linearizable read shows whether the cluster serves.
+cluster.server.values.read: {request: 'POST http://${node}:2379/v3/kv/range {"key":"AA=="}'}
 cluster.server.healing:
   node: manager
   thresholds: {silence: 6s}
-  metrics: GET http://${node}:2379/metrics
-  incarnation: process_start_time_seconds
-  sensors:
-    sync_time: {mean: etcd_disk_wal_fsync_duration_seconds}
-    # A linearizable read shows whether the cluster serves.
-    failing_callers:
-      check:
-        - http: POST http://${node}:2379/v3/kv/range {"key":"AA=="}
+  incarnation: started
+  sensors: {sync_time: {mean: syncs}, failing_callers: {failing: read}}
   actions:
     transfer_leadership:
       - http: POST http://${leader}:2379/v3/maintenance/transfer-leadership {"targetID":"${node.id}"}

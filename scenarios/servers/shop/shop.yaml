@@ -1,7 +1,7 @@
 faultline: 1
 name: shop
 description: An API, a queue, a worker and a database. Without faults, every order is shipped once.
-requires: {apt: [postgresql, redis-server, python3-psycopg2, python3-redis, curl]}
+requires: {apt: [postgresql, redis-server, python3-psycopg2, python3-redis]}
 duration: 10s
 cluster:
   program: server
@@ -23,8 +23,7 @@ cluster:
       PGDATA: /data/db
       FIXES: none
       PGDATABASE: postgres
-    client: {put: {command: "curl -fsS -X POST http://api:8000/orders"}}
-workload: {type: register, mix: {put: 100%}, clients: 1, think: 500ms, timeout: 10s}
+workload: {type: http, requests: ["POST http://api:8000/orders"], clients: 1, think: 500ms, timeout: 10s}
 expect:
   - safety
   - eventually: {command: psql -h db -Atc 'select count(*) from unshipped' | grep -x 0, within: 20s}

@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 
 /// Draws the targets, waits, outages and actions of one run's episodes.
 struct EpisodeParts {

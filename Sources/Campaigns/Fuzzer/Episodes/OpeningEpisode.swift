@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 
 /// A short episode that tests one mechanism of a system. A hunt begins with these, before it knows the system's timeouts
 /// and events.

@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 import FaultlineWorkloads
 
 /// A fault that begins before the disruption of an episode, so that the disruption finds work in progress.

@@ -1,7 +1,6 @@
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
-import FaultlineScenarios
 
 /// What one run tells the composer of episodes.
 struct StepFeedback: Codable, Sendable {

@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 
 /// A fault pattern that makes the manager of a replicated group react. The manager is the scenario's control loop, or
 /// a part of the system under test whose timeouts are unknown.

@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 import FaultlineWorkloads
 
 /// The fault schedule of one run while generators and mutators build it.

@@ -1,6 +1,5 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineStatistics
 import FaultlineText
 
 /// Formats sweep results for the terminal. The text lists each grid point's measures with 95 % confidence

@@ -1,6 +1,4 @@
 import FaultlineHTML
-import FaultlineOutcomes
-import FaultlinePrimitives
 
 /// A static HTML report of the scores of healing policies.
 package struct ScorePage {

@@ -1,7 +1,6 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStatistics
-import FaultlineText
 
 /// The tables of a score. Each starts with its header row.
 package struct ScoreTables {

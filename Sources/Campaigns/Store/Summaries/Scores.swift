@@ -1,7 +1,6 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStatistics
-import FaultlineText
 
 /// The scores of self-healing policies on a scenario suite. If there is an oracle that knows the injected faults,
 /// each policy's `utility` is scaled so that the best fixed configuration scores 0, and the oracle 100. Otherwise, the

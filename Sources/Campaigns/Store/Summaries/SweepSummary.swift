@@ -1,6 +1,5 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineStatistics
 import FaultlineText
 
 /// The aggregated results of a sweep: statistics for each grid point, and the distinct failures.

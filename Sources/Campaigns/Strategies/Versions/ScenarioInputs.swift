@@ -37,7 +37,6 @@ struct ScenarioInputs {
     for program in Set(programs) {
       for declared in (program.settings as? any InputDeclaring)?.declaredInputs ?? [] {
         imageDigests.formUnion(declared.imageDigests)
-        commands.formUnion(declared.untracedCommands)
         variables.formUnion(declared.variables)
         for tree in declared.trees { trees[tree] = declared.mounted.intersection(trees[tree] ?? declared.mounted) }
       }
@@ -76,7 +75,7 @@ struct ScenarioInputs {
   /// Records a path as an input. Returns its children if it is a directory.
   private mutating func add(_ path: String) -> [String] {
     let file = HostFile(path)
-    accesses.append(.file(path, stamp: file.stamp))
+    accesses.append(.file(path, stamp: file.writeStamp))
     guard file.isDirectory else { return [] }
     let names = FileTree.names(in: path)
     accesses.append(.listing(path, names: names))

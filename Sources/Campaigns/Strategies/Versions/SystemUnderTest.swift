@@ -22,8 +22,8 @@ final class SystemUnderTest {
   private let imageDigests: Set<String>
   /// Whether the programs may read a host path.
   private let isVisible: (String) -> Bool
-  /// The expected metadata stamp of each input file, keyed by absolute path. Used to detect modifications.
-  private var stamps: [String: UInt64] = [:]
+  /// The metadata of each input file when its content was last checked, keyed by absolute path.
+  private var files: [String: HostFile] = [:]
   /// The paths that the programs under test may modify. A change to one of these files invalidates stored results.
   /// Unlike a change to any other input file, it does not abort the running command.
   private var written: Set<String> = []
@@ -61,13 +61,13 @@ final class SystemUnderTest {
   /// - Returns: a description of what changed, or nil if the results are valid.
   func resume(from stored: SystemVersion) -> String? {
     var current = SystemVersion()
-    var currentStamps: [String: UInt64] = [:]
+    var currentFiles: [String: HostFile] = [:]
     current.values = version.values
     for (key, old) in stored.files {
       let path = path(of: key)
       // A symlink is an input itself, wherever it leads.
       guard !outputs.contains(path), isVisible(path) || isVisible(path.parentPath) else { continue }
-      currentStamps[path] = HostFile(path).stamp
+      currentFiles[path] = HostFile(path)
       current.files[key] = fingerprint(of: path, isDenied: old.hasPrefix(Self.denied))
     }
     for (key, old) in stored.listings {
@@ -78,7 +78,7 @@ final class SystemUnderTest {
     }
     if let change = current.change(from: stored) { return change }
     version.merge(current)
-    stamps.merge(currentStamps) { own, _ in own }
+    files.merge(currentFiles) { own, _ in own }
     return nil
   }
 
@@ -104,22 +104,29 @@ final class SystemUnderTest {
       }
     }
     version.merge(new)
-    for (path, stamp) in stamps where !written.contains(path) && HostFile(path).stamp != stamp {
-      throw Self.changed(key(of: path))
+    for (path, old) in files where !written.contains(path) {
+      let file = HostFile(path)
+      guard file.stamp != old.stamp else { continue }
+      // Installing a package elsewhere can link or touch a file without changing it.
+      let recorded = version.files[key(of: path)] ?? ""
+      let isSame =
+        recorded.hasPrefix(Self.denied)
+        ? fingerprint(of: path, isDenied: true) == recorded : file.isEquivalent(to: old, withFingerprint: recorded)
+      guard isSame else { throw Self.changed(key(of: path)) }
+      files[path] = file
     }
     return new
   }
 
   private func add(_ path: String, stamp: UInt64, isDenied: Bool, to new: inout SystemVersion) throws {
-    if let known = stamps[path] {
-      guard known == stamp || written.contains(path) else { throw Self.changed(key(of: path)) }
-      return
-    }
     // The directories above the scenario differ between checkouts.
-    guard !directory.starts(with: path.pathParts), !outputs.contains(path) else { return }
-    guard written.contains(path) || !isNewEntry(path) else { throw Self.changed(key(of: path)) }
-    stamps[path] = stamp
+    guard files[path] == nil, !directory.starts(with: path.pathParts), !outputs.contains(path) else { return }
+    files[path] = HostFile(path)
     new.files[key(of: path)] = fingerprint(of: path, isDenied: isDenied)
+    // If the file was written since the run accessed it, the content that the run saw is unknown.
+    guard written.contains(path) || HostFile(path).writeStamp == stamp && !isNewEntry(path) else {
+      throw Self.changed(key(of: path))
+    }
   }
 
   /// Returns true if the file was created after a run listed its parent directory.

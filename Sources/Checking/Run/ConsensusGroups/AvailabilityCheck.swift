@@ -1,8 +1,6 @@
-import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineTelemetry
 import FaultlineTimeline
 
 /// Checks that clients are served whenever a majority of the intended members is up and connected.

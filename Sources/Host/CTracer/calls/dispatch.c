@@ -192,6 +192,7 @@ void finish_call(thread *self, int64_t result) {
 
 int64_t finish_and_yield(thread *self, int64_t result) {
   finish_call(self, result);
+  change_priority(self);
   make_ready(self);
   return WAITS;
 }

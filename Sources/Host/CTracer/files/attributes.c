@@ -6,6 +6,7 @@
 #include "../calls/handlers.h"
 #include "../calls/memory.h"
 #include "../calls/tracing.h"
+#include "../machine/isolation.h"
 #include "../machine/machine.h"
 #include "../processes/threads.h"
 #include "descriptors.h"
@@ -20,12 +21,15 @@ static inode *look_up(thread *self, file_name file, struct stat *status) {
   char name[PATH_MAX] = "";
   if (file.path && read_path(self, file.path, name)) return NULL;
   SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_symlinks, status);
+  claim_file(self->machine, found, status);
   return found < 0 ? NULL : find_inode(self->machine, status->st_dev, status->st_ino);
 }
 
 static int64_t change_attributes(thread *self, file_name file) {
   vt_machine *machine = self->machine;
   struct stat status;
+  // This claims the file in an overlay.
+  if (machine->has_test_tools) look_up(self, file, &status);
   int64_t result = perform(self);
   inode *changed = result ? NULL : look_up(self, file, &status);
   touch(machine, changed, CHANGED);

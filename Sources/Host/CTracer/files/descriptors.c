@@ -48,6 +48,12 @@ char *path_of(int copy, char *path) {
   return path;
 }
 
+int reopen(int copy, int access) {
+  char link[32];
+  snprintf(link, sizeof link, "/proc/self/fd/%d", copy);
+  return open(link, access | O_NONBLOCK | O_CLOEXEC);
+}
+
 bool is_nonblocking(const open_file *file) { return fcntl(file->copy, F_GETFL) & O_NONBLOCK; }
 bool is_ready(const open_file *file, short events) {
   return poll(&(struct pollfd){file->copy, events, 0}, 1, 0) > 0;

@@ -16,6 +16,7 @@ struct inode {
   buffer *output;
   /// Whether the inode is a Unix socket whose messages may carry timestamps.
   bool has_timestamps;
+  bool is_searched_for_certificates;
   /// Whether `touch` initialized the wall-clock timestamps below.
   bool has_times;
   int64_t accessed, modified, changed, born;
@@ -42,6 +43,8 @@ open_file borrow_file(const thread *, int descriptor);
 /// Reads the `/proc/self/fd` symlink of a tracer descriptor into `path`, which must hold `PATH_MAX` bytes. Returns
 /// `path`.
 char *path_of(int copy, char *path);
+/// Opens the file of a tracer descriptor again, without blocking.
+int reopen(int copy, int access);
 bool is_nonblocking(const open_file *);
 bool is_ready(const open_file *, short events);
 /// Executes a call with O_NONBLOCK temporarily set on the file. The program cannot observe this, because no other

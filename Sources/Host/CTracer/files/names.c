@@ -8,6 +8,7 @@
 #include "../calls/log.h"
 #include "../calls/memory.h"
 #include "../calls/tracing.h"
+#include "../machine/isolation.h"
 #include "../machine/triggers.h"
 #include "../processes/threads.h"
 #include "bytecode.h"
@@ -32,6 +33,7 @@ void find_entry_at(thread *self, int start, char *path, entry *found) {
       self, "A power loss may undo a directory change made through a /proc symlink, even after a sync.");
   }
   if (copy < 0) return;
+  claim_file(self->machine, copy, &directory.status);
   found->directory = find_inode(self->machine, directory.status.st_dev, directory.status.st_ino);
   found->is_on_disk = is_on_disk(self->machine, &directory);
   if (strcmp(path_of(copy, found->path), "/")) strcat(found->path, "/");

@@ -17,6 +17,7 @@
 #include "../processes/threads.h"
 #include "../time/page.h"
 #include "bytecode.h"
+#include "certificates.h"
 #include "descriptors.h"
 #include "disk.h"
 #include "names.h"
@@ -36,12 +37,6 @@ static bool has_writer(int reader) {
   close(ends[0]);
   close(ends[1]);
   return is_found;
-}
-
-static int reopen(int found, int access) {
-  char link[32];
-  snprintf(link, sizeof link, "/proc/self/fd/%d", found);
-  return open(link, access | O_NONBLOCK | O_CLOEXEC);
 }
 
 /// Opens one end of a named pipe, waiting for the other end. The tracer keeps the pipe open on behalf of a waiting
@@ -80,7 +75,8 @@ static bool is_installed(const char *name) {
 
 /// Notifies the observer that a file is about to be created, so that the observer can inject a fault.
 static int64_t begin_creation(thread *self, file_name file) {
-  if (!(self->machine->interest.actions >> VT_AT_CREATE & 1)) return 0;
+  // Finding the entry also claims its directory in an overlay.
+  if (!(self->machine->interest.actions >> VT_AT_CREATE & 1) && !self->machine->has_test_tools) return 0;
   entry new;
   find_entry(self, file, &new);
   return new.is_on_disk ? begin_action(self, VT_AT_CREATE, new.path, NULL) : 0;
@@ -131,17 +127,21 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   int64_t error = read_path(self, file.path, name);
   int64_t redirected = error ? NATIVE : open_bytecode(self, file.directory, name, flags, mode);
   if (redirected != NATIVE) return redirected;
-  if (!error && is_library(machine, name)) {
+  if (!error && is_redirected(machine, name)) {
     return perform_on_file(self, SYS_openat, (uint64_t[6]){file.directory, file.path, (unsigned)flags, mode}, 1);
   }
-  if (error || flags & O_PATH || (!machine->is_container && is_installed(name))) return error ?: NATIVE;
+  bool reads_software = !machine->is_container && is_installed(name) && !(flags & O_ACCMODE);
+  bool may_be_certificate = !error && (strstr(name, ".pem") || strstr(name, ".crt"));
+  if (error || flags & O_PATH || (reads_software && !may_be_certificate)) return error ?: NATIVE;
   struct stat status;
   file.follows_symlinks = !(flags & O_NOFOLLOW);
   SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_symlinks, &status);
+  if (found >= 0) note_certificates(machine, found, &status);
   bool may_be_magic_link = machine->is_container && (found == -ELOOP || found == -EACCES);
   int stream = may_be_magic_link ? stream_of_init(self, file.directory, name) : 0;
   if (stream) return open_server_stream(self, stream, flags);
   if (found >= 0 && (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL)) return NATIVE;
+  if (found >= 0 && (flags & O_ACCMODE || !(status.st_mode & S_IROTH))) claim_file(machine, found, &status);
   if (found >= 0 && S_ISFIFO(status.st_mode) && status.st_dev != machine->pipe_device) {
     if (is_host_pipe(machine, &status)) return -EACCES;
     return flags & O_NONBLOCK || (flags & O_ACCMODE) == O_RDWR ? open_pipe_nonblocking(self)

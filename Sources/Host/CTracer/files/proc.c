@@ -81,6 +81,21 @@ static void copy_lines(const query *query, buffer *text, const char *const *name
   }
 }
 
+static void describe_affinity(const query *query, buffer *text) {
+  const vt_machine *machine = query->reader->machine;
+  uint64_t mask = affinity_of(machine, query->subject);
+  print(text, "Cpus_allowed:\t");
+  if (machine->cpus > 32) print(text, "%0*lx,", howmany(machine->cpus - 32, 4), mask >> 32);
+  print(text, "%0*x\nCpus_allowed_list:", howmany(MIN(machine->cpus, 32), 4), (uint32_t)mask);
+  for (char separator = '\t'; mask; separator = ',') {
+    int first = __builtin_ctzl(mask), last = first - 1;
+    while (last + 1 < machine->cpus && mask >> (last + 1) & 1) mask ^= 1ul << ++last;
+    print(text, "%c%d", separator, first);
+    if (last > first) print(text, "-%d", last);
+  }
+  print(text, "\nMems_allowed_list:\t0\n");
+}
+
 static void describe_status(const query *query, buffer *text) {
   char state = state_of(query);
   const char *word = state == 'R' ? "running"
@@ -107,7 +122,7 @@ static void describe_status(const query *query, buffer *text) {
   print(text, "SigPnd:\t%016llx\n", find_field(query->real, "SigPnd:", 16) & ~SIGNAL_BIT(SIGSTOP));
   copy_lines(query, text, (const char *[]){"ShdPnd", "SigBlk", "SigIgn", "SigCgt", NULL});
   print(text, "CapInh:\t%016d\nCapPrm:\t%016d\nCapEff:\t%016d\nNoNewPrivs:\t0\nSeccomp:\t0\n", 0, 0, 0);
-  print(text, "Cpus_allowed:\t1\nCpus_allowed_list:\t0\nMems_allowed_list:\t0\n");
+  describe_affinity(query, text);
 }
 
 static void describe_statm(const query *query, buffer *text) {
@@ -161,11 +176,22 @@ static void describe_maps(const query *query, buffer *text) {
 
 // MARK: System-wide files
 
+static void describe_processors(const query *query, buffer *text) {
+  int count = query->reader->machine->cpus;
+  for (int cpu = 0; cpu < count; cpu++) {
+    print(text, "processor\t: %d\nmodel name\t: x86-64\ncpu MHz\t\t: 1000.000\nphysical id\t: 0\n", cpu);
+    print(text, "siblings\t: %d\ncore id\t\t: %d\ncpu cores\t: %d\nflags\t\t: sse sse2\n\n", count, cpu, count);
+  }
+}
+
+/// All threads run on CPU 0, so the others are always idle.
 static void describe_processor_time(const query *query, buffer *text) {
   const vt_machine *machine = query->reader->machine;
   int64_t up = uptime(machine), busy = MIN(machine->cpu_time, up);
-  for (int line = 0; line < 2; line++) {
-    print(text, "%s %lld 0 0 %lld 0 0 0 0 0 0\n", line ? "cpu0" : "cpu ", busy / TICK, (up - busy) / TICK);
+  print(text, "cpu  %lld 0 0 %lld 0 0 0 0 0 0\n", busy / TICK, (machine->cpus * up - busy) / TICK);
+  for (int cpu = 0; cpu < machine->cpus; cpu++) {
+    int64_t used = cpu ? 0 : busy;
+    print(text, "cpu%d %lld 0 0 %lld 0 0 0 0 0 0\n", cpu, used / TICK, (up - used) / TICK);
   }
   print(
     text, "intr 0\nctxt 0\nbtime %lld\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n",
@@ -174,7 +200,7 @@ static void describe_processor_time(const query *query, buffer *text) {
 
 static void describe_uptime(const query *query, buffer *text) {
   const vt_machine *machine = query->reader->machine;
-  int64_t up = uptime(machine) / TICK, idle = MAX(up - machine->cpu_time / TICK, 0);
+  int64_t up = uptime(machine) / TICK, idle = MAX(machine->cpus * up - machine->cpu_time / TICK, 0);
   print(text, "%ld.%02ld %ld.%02ld\n", up / 100, up % 100, idle / 100, idle % 100);
 }
 
@@ -240,6 +266,7 @@ static const struct {
   {"*/limits", NULL, describe_limits},
   {"*/maps", NULL, describe_maps},
   {"stat", NULL, describe_processor_time},
+  {"cpuinfo", NULL, describe_processors},
   {"uptime", NULL, describe_uptime},
   {"loadavg", NULL, describe_load},
   {"meminfo", NULL, describe_memory},
@@ -253,8 +280,6 @@ static const struct {
   {"*/oom_score", "0\n"},
   {"*/wchan", "0"},
   {"*/loginuid", "4294967295"},
-  {"cpuinfo",
-   "processor\t: 0\nmodel name\t: x86-64\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: sse sse2\n\n"},
   {"version", "Linux version " RELEASE " #1 SMP\n"},
   {"cmdline", "root=/dev/sda2\n"},
   {"filesystems", "\text4\nnodev\tproc\n"},

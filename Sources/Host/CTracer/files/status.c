@@ -113,8 +113,9 @@ static struct timespec virtualize_status(const thread *self, struct stat *status
   }
   if (S_ISDIR(status->st_mode)) status->st_size = device == machine->proc_device ? 0 : 4096;
   if (is_mounted || device == machine->proc_device) status->st_nlink = 1;
+  bool is_project_file = !machine->is_container && has_device(&machine->overlay_devices, device);
   status->st_uid = status->st_gid =
-    is_mounted || (device == machine->proc_device && status->st_uid != USER) ? 0 : USER;
+    (is_mounted && !is_project_file) || (device == machine->proc_device && status->st_uid != USER) ? 0 : USER;
   // Report the calling user as the owner: any user can modify the file, and servers check that they own their data.
   if (machine->is_container && !is_image_file) {
     status->st_uid = self->credentials.user.effective;

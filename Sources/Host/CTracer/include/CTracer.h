@@ -278,7 +278,15 @@ typedef enum {
   VT_OVERLAY,
   /// A writable volume that is shared with other machines and counts as part of the simulated disk.
   VT_SHARED,
+  /// A host directory that programs can change without affecting the host. The n-th such entry, counted from 0, is
+  /// an overlay with the upper directory `VT_CHANGES/n` and the work directory `VT_CHANGES/n.work`.
+  VT_WRITABLE,
+  /// An entry in an upper directory that hides the host's file of the same name.
+  VT_WHITEOUT,
 } vt_entry_kind;
+#define VT_CHANGES "/.changes"
+/// The directory of the `faults` command and of the pytest plugin, which only the host of a test suite has.
+#define VT_TEST_TOOLS "/dev/faultline"
 #define VT_LIBRARY_PATH "/.libvoidstar.so"
 /// The VT_TEMPORARY directory for bytecode that Python cannot write next to a read-only source file.
 #define VT_BYTECODE_CACHE "/dev/.pycache"
@@ -308,6 +316,8 @@ typedef struct {
   void *context;
 } vt_tracker;
 
+#define VT_MAX_CPUS 64
+
 typedef struct {
   /// The working directory, as programs see it.
   const char *directory;
@@ -316,6 +326,8 @@ typedef struct {
   int hang_timeout;
   /// The maximum number of threads and bytes of memory, summed over all processes.
   size_t max_threads, max_memory;
+  /// The number of CPUs that programs see, from 1 to VT_MAX_CPUS. Threads run one at a time in any case.
+  int cpus;
   /// Whether each system call is logged to `VT_CALLS`. Logging does not affect the programs.
   bool logs_calls;
   vt_observer observer;
@@ -394,6 +406,9 @@ typedef enum {
   VT_STARTED_FILES,
   /// Deviations from Linux behavior, without duplicates. Each entry is a process name, a tab, and a description.
   VT_APPROXIMATIONS,
+  /// The opened certificates that were not valid yet. Each entry is the start in Unix seconds, a space, and the
+  /// path.
+  VT_FUTURE_CERTIFICATES,
   /// The system call log, in strace notation.
   VT_CALLS,
   /// Messages sent through the assertion library or written to `sdk.jsonl` in a temporary directory. Entries are
@@ -430,6 +445,8 @@ typedef struct {
   /// Whether threads are scheduled and delayed randomly, based on the seed. If false, the longest-waiting thread
   /// runs next.
   bool shuffles_threads;
+  /// Whether the seed may also stall and starve threads, as on a busy machine. Requires `shuffles_threads`.
+  bool is_contended;
   /// Whether coverage probes may be installed in the program's executables.
   bool is_covered;
   /// Whether standard input is empty.

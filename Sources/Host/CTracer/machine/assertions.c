@@ -74,21 +74,36 @@ bool write_library(const char *path) {
   return is_written;
 }
 
-// MARK: Library path redirection
-// The SDKs expect the library in a host directory, to which a mount cannot add a file.
+// MARK: Path redirection
+// Programs expect two of our files in host directories, to which a mount cannot add anything. The SDKs load the
+// assertion library from `/usr/lib`. Every Python has an optional archive such as `/usr/lib/python311.zip` on its
+// module path, whatever its environment says. In its place, Python finds the directory with the pytest plugin.
 
-bool is_library(const vt_machine *machine, const char *path) {
-  return machine->network && (!strcmp(path, "/usr/lib/libvoidstar.so") || !strcmp(path, "/lib/libvoidstar.so"));
+typedef char redirected_path[256];
+
+static bool redirect(const vt_machine *machine, const char *path, redirected_path target) {
+  if (machine->network && (!strcmp(path, "/usr/lib/libvoidstar.so") || !strcmp(path, "/lib/libvoidstar.so")))
+    return strcpy(target, VT_LIBRARY_PATH);
+  const char *archive = machine->has_test_tools && *path ? path : NULL;
+  int length = 0;
+  while (archive && !length && (archive = strstr(archive + 1, "/python3")))
+    sscanf(archive, "/python%*[0-9t].zip%n", &length);
+  if (!length || (archive[length] && archive[length] != '/')) return false;
+  return snprintf(target, sizeof(redirected_path), VT_TEST_TOOLS "%s", archive + length) > 0;
 }
 
-static bool names_library(const thread *self, pointer path) {
+bool is_redirected(const vt_machine *machine, const char *path) {
+  return redirect(machine, path, (redirected_path){0});
+}
+
+static bool read_redirected(const thread *self, pointer path, redirected_path target) {
   char name[PATH_MAX];
-  return path && !read_path(self, path, name) && is_library(self->machine, name);
+  return path && !read_path(self, path, name) && redirect(self->machine, name, target);
 }
 
 static int64_t check_access(thread *self, int argument_index) {
   const call *call = &self->call;
-  return names_library(self, call->arguments[argument_index])
+  return read_redirected(self, call->arguments[argument_index], (redirected_path){0})
     ? perform_on_file(self, call->number, call->arguments, argument_index)
     : NATIVE;
 }
@@ -98,11 +113,12 @@ HANDLER(faccessat) { return check_access(self, 1); }
 HANDLER(faccessat2) { return check_access(self, 1); }
 
 int64_t perform_on_file(thread *self, long number, const uint64_t arguments[6], int argument_index) {
-  if (!names_library(self, arguments[argument_index])) return perform_call(self, number, arguments);
+  redirected_path target = "";
+  if (!read_redirected(self, arguments[argument_index], target)) return perform_call(self, number, arguments);
   uint64_t changed[6];
   memcpy(changed, arguments, sizeof changed);
-  changed[argument_index] = ARGUMENT_AREA + ARGUMENT_AREA_SIZE - sizeof VT_LIBRARY_PATH;
-  write_memory(self, changed[argument_index], VT_LIBRARY_PATH, sizeof VT_LIBRARY_PATH);
+  changed[argument_index] = ARGUMENT_AREA + ARGUMENT_AREA_SIZE - sizeof target;
+  write_memory(self, changed[argument_index], target, sizeof target);
   return perform_call(self, number, changed);
 }
 

@@ -8,9 +8,9 @@
 /// The pseudo file descriptor to which the assertion library writes its messages.
 #define ASSERTION_DESCRIPTOR (-2000)
 bool write_library(const char *path);
-bool is_library(const vt_machine *, const char *path);
-/// Injects a system call that takes a path at `argument_index`. If the path names the assertion library, it is
-/// redirected to VT_LIBRARY_PATH.
+bool is_redirected(const vt_machine *, const char *path);
+/// Injects a system call that takes a path at `argument_index`. The assertion library is redirected to
+/// VT_LIBRARY_PATH, and Python's archive to VT_TEST_TOOLS.
 int64_t perform_on_file(thread *, long number, const uint64_t arguments[6], int argument_index);
 bool is_assertion_file(const vt_machine *, const open_file *);
 void note_assertions(vt_machine *, const char *bytes, size_t count);

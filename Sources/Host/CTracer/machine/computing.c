@@ -14,8 +14,11 @@
 #include "scheduler.h"
 #include "watchdog.h"
 
-/// The real CPU time that a thread may use between system calls before it is preempted in favor of other threads.
+/// The real CPU time that a thread may use between system calls before it is preempted in favor of other threads,
+/// if the run is not reproducible anyway. Otherwise, preemption begins at the hang timeout and lasts this long.
 #define MAX_TURN_TIME (2 * SECOND)
+/// The maximum number of watchdog stops between two searches for a spin loop.
+#define MAX_SEARCH_INTERVAL 32
 /// The tracer preempts a CPU-bound thread to let a timer fire only if the timer is due within this interval.
 #define NEAR_FUTURE (100 * MILLISECOND)
 /// The approximate time that a CPU-bound thread runs before the watchdog first stops it.
@@ -118,22 +121,25 @@ bool handle_computation(thread *self) {
     self->computing_began = machine->monotonic;
   }
   // Spin loop detection is expensive, so it is retried with exponential backoff.
-  if (!(self->computing_stops & (self->computing_stops - 1)) && waits_in_loop(self)) return false;
+  bool searches = powerof2(self->computing_stops) || self->computing_stops % MAX_SEARCH_INTERVAL == 0;
+  if (searches && waits_in_loop(self)) return false;
   if (self->missed_stop) return true;
   measure_round(self, time);
   if (!self->calibration.is_charged && is_calibrating(self)) {
     charge_round(self);
     return false;
   }
-  int64_t computed = time - self->computing_since;
-  if (computed >= machine->hang_timeout * SECOND) {
-    if (!waits_for_timer(self, computed))
-      end_program(machine, self->process->program, VT_COMPUTE_TIMEOUT, (int)self->call.number);
+  int64_t computed = time - self->computing_since, hang_timeout = machine->hang_timeout * SECOND;
+  bool is_reproducible = machine->state.nondeterminism == VT_DETERMINISTIC;
+  if (computed < (is_reproducible ? hang_timeout : MIN(MAX_TURN_TIME, hang_timeout))) return true;
+  if (computed < hang_timeout + MAX_TURN_TIME && !is_only_thread(self) && may_others_run_soon(self)) {
+    // The thread may be waiting for another thread in a loop that counts its iterations.
+    interrupt(self, machine->monotonic + MILLISECOND);
     return false;
   }
-  if (computed < MAX_TURN_TIME || is_only_thread(self) || !may_others_run_soon(self)) return true;
-  // The thread may be waiting for another thread in a loop that counts its iterations.
-  interrupt(self, machine->monotonic + MILLISECOND);
+  if (computed < hang_timeout) return true;
+  if (!waits_for_timer(self, computed))
+    end_program(machine, self->process->program, VT_COMPUTE_TIMEOUT, (int)self->call.number);
   return false;
 }
 #endif

@@ -26,6 +26,10 @@
 #define CALL_TIME 1000
 /// A thread is considered hung after this many ptrace stops without an emulated system call.
 #define MAX_SILENT_STOPS 2000000
+/// A program earns a stall in `STALL_COST` times its duration, and may be `MAX_STALL_DEBT` behind. Stalls therefore
+/// take at most 350 ms of any second, which leaves ordinary timeouts alone.
+#define STALL_COST 10
+#define MAX_STALL_DEBT (2500 * MILLISECOND)
 
 // MARK: Threads and processes
 
@@ -70,6 +74,7 @@ static bool handle_clone_event(thread *creator, int event) {
   }
   thread *new = add_thread(creator->machine, (pid_t)tid, process);
   new->credentials = creator->credentials;
+  new->excluded_cpus = creator->excluded_cpus;
   if (flags & CLONE_CHILD_CLEARTID) new->clear_child_tid = creator->call.clone_clear_tid;
   if (event != PTRACE_EVENT_VFORK) return true;
   creator->child = (pid_t)tid;
@@ -90,11 +95,33 @@ static bool end_for_limit(thread *self, vt_condition condition) {
 static bool preempt_randomly(thread *self) {
   vt_program *program = self->process->program;
   if (!program->shuffles_threads || self->machine->thread_count == 1) return false;
-  uint64_t random = program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
-  bool yields = !(random >> 61), is_delayed = !(random << 3 >> (64 - program->delay_bits));
+  uint64_t random = next_shuffle(program);
+  bool yields = program->has_priorities || !(random >> 61);
+  bool is_delayed = !(random << 3 >> (64 - program->delay_bits));
+  if (is_delayed) change_priority(self);
   if (is_delayed) block(self, DELAY, self->machine->monotonic + (1000 << (random >> 32 & 0xFFFF) % 12));
   if (yields && !is_delayed) make_ready(self);
   return yields || is_delayed;
+}
+
+/// Randomly delays a thread that is about to run by 0.1 to 205 ms, and returns whether it did. The length of a run
+/// is unknown, so the probability falls with each wait. Each kind of wait is counted separately, so that frequent
+/// kinds do not crowd out rare ones.
+static bool stall_randomly(thread *self) {
+  vt_program *program = self->process->program;
+  if (!program->has_stalls || self->loop_length) return false;
+  // Tests depend most often on punctual timers.
+  uint64_t odds = (++program->ended_waits[self->ended_wait] + 1ull) * (self->ended_wait == SLEEP ? 1 : 2);
+  self->ended_wait = READY;
+  if ((next_shuffle(program) >> 33) % odds) return false;
+  int64_t now = self->machine->monotonic, duration = MILLISECOND / 10 << (next_shuffle(program) >> 33) % 12;
+  int64_t earned_at = MAX(program->stalls_earned_at, now) + STALL_COST * duration;
+  if (earned_at > now + MAX_STALL_DEBT) return false;
+  program->stalls_earned_at = earned_at;
+  // A CPU quota or a busy hypervisor stops all threads at once.
+  if (next_shuffle(program) >> 63) self->machine->paused_until = now + duration;
+  block(self, DELAY, now + duration);
+  return true;
 }
 
 /// Throttles a thread that makes system calls without ever blocking, because it may be polling. The thread is
@@ -187,6 +214,8 @@ static bool handle_call_stop(thread *self) {
   bool should_continue = !throttle_if_busy(self) && !preempt_randomly(self) && handle_call(self);
   // The watchdog may have fired while the kernel was executing the call.
   if (should_continue && self->watchdog_result == COMPUTING) self->watchdog_result = NOTHING;
+  // A woken thread with a higher priority runs before the waker's next instruction.
+  if (should_continue && self->priority && self->call.number == SYS_futex) return !preempt_randomly(self);
   return should_continue;
 }
 
@@ -213,11 +242,12 @@ static bool handle_stop(thread *self, int status) {
 }
 
 void run_thread(thread *self) {
+  if (stall_randomly(self)) return;
   if (self->calibration.is_paused) resume_round(self);
   if (self->loop_length && stays_in_loop(self)) return;
   if (self->call.is_pending && !handle_call(self)) return;
   vt_machine *machine = self->machine;
-  while (!are_runs_abandoned && !machine->is_halted) {
+  while (!are_runs_abandoned && !machine->is_halted && machine->paused_until <= machine->monotonic) {
     if (self->breakpoint) leave_breakpoint(self);
     int status = self->missed_stop, signal = self->signal;
     self->missed_stop = self->signal = 0;

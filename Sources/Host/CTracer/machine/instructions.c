@@ -20,6 +20,7 @@
 #include "../time/page.h"
 #include "coverage.h"
 #include "instructions.h"
+#include "machine.h"
 #include "processor.h"
 #include "triggers.h"
 #include <asm/prctl.h>
@@ -272,17 +273,25 @@ static cpuid_result query_processor(unsigned leaf, unsigned part) {
   return known[count++] = result;
 }
 
-/// Emulates `cpuid`, hiding the CPU ID and the support for `rdrand` and `rdseed`.
-static void describe_processor(struct user_regs_struct *registers) {
+/// Emulates `cpuid`, hiding the CPU ID and the support for `rdrand` and `rdseed`. The topology is one package of
+/// `cpus` cores with one thread each.
+static void describe_processor(unsigned cpus, struct user_regs_struct *registers) {
   cpuid_result real = query_processor((unsigned)registers->rax, (unsigned)registers->rcx);
   unsigned leaf = real.leaf, part = real.part, a = real.a, b = real.b, c = real.c, d = real.d;
   if (leaf == 1) {
     c &= ~(1u << 30);  // rdrand
-    b &= 0xFFFFFF;  // APIC ID
+    b = (b & 0xFFFF) | cpus << 16;  // APIC ID and logical processors
+  } else if (leaf == 4 && a) {
+    a = (a & 0x3FFFFFF) | (cpus - 1) << 26;  // Intel's cores
   } else if (leaf == 7 && part == 0) {
     b &= ~(1u << 18);  // rdseed
   } else if (leaf == 11 || leaf == 31) {
+    if (b) b = part ? cpus : 1;  // Logical processors in the package, or in a core
     d = 0;  // APIC ID
+  } else if (leaf == 0x80000008 && c) {
+    c = (c & ~0xFFu) | (cpus - 1);  // AMD's cores
+  } else if (leaf == 0x8000001E) {
+    a = b = c = 0;  // AMD's APIC ID, core ID, threads per core, and node ID
   }
   registers->rax = a;
   registers->rbx = b;
@@ -328,7 +337,7 @@ bool emulate_instruction(thread *self, int signal, bool *reads_time) {
   if (signal == SIGILL) {
     if (!emulate_replaced(self, code, &registers)) return false;
   } else if (!memcmp(code, "\x0F\xA2", 2)) {
-    describe_processor(&registers);
+    describe_processor(self->machine->cpus, &registers);
     registers.rip += 2;
   } else if (!memcmp(code, "\x0F\x31", 2) || is_rdtscp) {
     // The counter ensures that no two readings are equal.

@@ -37,6 +37,9 @@ static void access_files_as(int user) {
   syscall(SYS_setfsgid, user);
 }
 
+/// The directory may already exist in a mounted one.
+static bool make_directory(const char *path) { return !mkdir(path, 0755) || errno == EEXIST; }
+
 static bool mount_host_path(const char *source, const char *target, bool is_read_only) {
   struct stat status;
   // The source path may contain directories that only the tracer's user can enter.
@@ -54,18 +57,18 @@ static bool mount_host_path(const char *source, const char *target, bool is_read
   return is_mounted && !syscall(SYS_mount_setattr, AT_FDCWD, target, recursive, attributes, sizeof attributes);
 }
 
-/// Mounts an overlay file system at `target`, with `source` as its lower layer. The writable upper layer is a tmpfs
-/// mounted on the `proc` directory, where a later mount hides it from programs.
-static bool mount_overlay(const char *source, const char *target) {
+/// Mounts an overlay file system at `target`, with `source` as its lower layer.
+static bool mount_overlay(const char *source, const char *target, const char *upper) {
   // The options refer to the source by descriptor, because its path may be accessible only to the tracer's user.
   access_files_as(0);
   int lower = open(source, O_PATH | O_DIRECTORY);
   access_files_as(USER);
-  if (lower < 0 || dup2(lower, 9) < 0 || mkdir(target, 0755) || mount("tmpfs", "proc", "tmpfs", 0, "size=4g"))
-    return false;
+  if (lower < 0 || dup2(lower, 9) < 0 || !make_directory(target)) return false;
   // With `xino`, all files share one device ID, and directories keep their inode numbers after cache eviction.
-  const char *options = "lowerdir=/proc/self/fd/9,upperdir=proc/upper,workdir=proc/work,userxattr,xino=on";
-  if (mkdir("proc/upper", 0755) || mkdir("proc/work", 0755)) return false;
+  char options[160];
+  snprintf(
+    options, sizeof options, "lowerdir=/proc/self/fd/9,upperdir=%s,workdir=%s.work,userxattr,xino=on", upper,
+    upper);
   // The overlay captures the capabilities at mount time, and needs them for its internal files.
   access_files_as(0);
   bool is_mounted = !mount("overlay", target, "overlay", MS_NODEV, options);
@@ -73,15 +76,23 @@ static bool mount_overlay(const char *source, const char *target) {
   return is_mounted && !close(lower) && !close(9);
 }
 
-static bool add_entry(const vt_entry *entry) {
+static bool add_entry(const vt_entry *entry, int *writable_count) {
+  char upper[32];
   // `mount_volumes` does the rest.
   if (entry->is_volume) return !mkdir(entry->path, 0755);
   switch (entry->kind) {
-  case VT_DIRECTORY: return !mkdir(entry->path, 0755);
+  case VT_DIRECTORY: return make_directory(entry->path);
   case VT_SYMLINK: return !symlink(entry->content, entry->path);
   case VT_MOUNT: return mount_host_path(entry->content, entry->path, true);
   case VT_SHARED: return mount_host_path(entry->content, entry->path, false);
-  case VT_OVERLAY: return mount_overlay(entry->content, entry->path);
+  case VT_OVERLAY:
+    // The later mount of `/proc` hides the upper layer from programs.
+    return !mount("tmpfs", "proc", "tmpfs", 0, "size=4g") && !mkdir("proc/upper", 0755)
+      && !mkdir("proc/upper.work", 0755) && mount_overlay(entry->content, entry->path, "proc/upper");
+  case VT_WRITABLE:
+    snprintf(upper, sizeof upper, "." VT_CHANGES "/%d", (*writable_count)++);
+    return mount_overlay(entry->content, entry->path, upper);
+  case VT_WHITEOUT: return !mknod(entry->path, S_IFCHR, 0);
   case VT_FILE: return write_file(entry->path, entry->content);
   case VT_LIBRARY: return write_library(entry->path);
   case VT_TEMPORARY:
@@ -97,9 +108,11 @@ static const char *make_root(const vt_settings *settings) {
     return "mounts in user namespaces";
   }
   if (mkdir("proc", 0755)) return "mounting /proc";
+  int writable_count = 0;
   for (size_t index = 0; index < settings->entry_count; index++) {
     const vt_entry *entry = &settings->entries[index];
-    if (!add_entry(entry)) return entry->kind == VT_OVERLAY ? "overlayfs in user namespaces" : entry->path;
+    if (!add_entry(entry, &writable_count))
+      return entry->kind == VT_OVERLAY ? "overlayfs in user namespaces" : entry->path;
   }
   if (!settings->is_container && chmod(settings->directory + 1, 0700)) return "protecting the working directory";
   // Programs name their threads by writing to `/proc`, but it must be read-only if the host's is.
@@ -151,6 +164,12 @@ bool map_users(pid_t init) {
   snprintf(groups, sizeof groups, "%d %u 1", USER, getegid());
   return write_map(init, "setgroups", "deny") && write_map(init, "uid_map", users)
     && write_map(init, "gid_map", groups);
+}
+
+void claim_file(const vt_machine *machine, int file, const struct stat *status) {
+  if (file < 0 || !has_device(&machine->overlay_devices, status->st_dev)) return;
+  // If this fails, the kernel denies the program's own call.
+  if (status->st_uid != VT_NOBODY && !geteuid()) (void)!fchownat(file, "", VT_NOBODY, VT_NOBODY, AT_EMPTY_PATH);
 }
 
 // MARK: Host sockets and pipes

@@ -11,6 +11,9 @@ bool map_users(pid_t init);
 /// Sets up the calling process's namespaces for an isolated machine. Returns the name of the failed step, or NULL
 /// on success.
 const char *isolate(const vt_settings *);
+/// Makes programs the owner of the machine's copy of a file in an overlay. If the tracer runs as root, they would
+/// otherwise lack the permissions that its user has in the project.
+void claim_file(const vt_machine *, int file, const struct stat *);
 bool has_device(const buffer *devices, dev_t);
 /// Whether the files on the device belong to the simulated machine rather than the host.
 bool is_own_device(const vt_machine *, dev_t);

@@ -32,11 +32,13 @@ static dev_t device_of(const vt_machine *machine, const char *directory) {
 static void find_devices(vt_machine *machine, const vt_settings *settings) {
   machine->disk_device = device_of(machine, ".");
   machine->proc_device = device_of(machine, "proc");
+  machine->has_test_tools = device_of(machine, "." VT_TEST_TOOLS) != 0;
   machine->terminal_device = device_of(machine, "dev/pts/ptmx");
   for (size_t position = 0; position < settings->entry_count; position++) {
     const vt_entry *entry = &settings->entries[position];
+    bool is_overlay = entry->kind == VT_OVERLAY || entry->kind == VT_WRITABLE;
     buffer *devices = entry->kind == VT_TEMPORARY ? &machine->temporary_devices
-      : entry->kind == VT_OVERLAY                 ? &machine->overlay_devices
+      : is_overlay                                ? &machine->overlay_devices
       : entry->kind == VT_SHARED                  ? &machine->shared_devices
                                                   : NULL;
     if (devices) append(devices, &(dev_t){device_of(machine, entry->path)}, sizeof(dev_t));
@@ -99,6 +101,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
   vt_machine *machine = allocate(sizeof *machine);
   *machine = (vt_machine){
     .hang_timeout = settings->hang_timeout,
+    .cpus = settings->cpus,
     .max_threads = settings->max_threads,
     .max_memory = settings->max_memory,
     .logs_calls = settings->logs_calls,

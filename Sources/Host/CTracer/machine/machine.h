@@ -46,6 +46,8 @@ struct vt_machine {
   bool has_hidden_signals;
   uint64_t searched_changes;
   int64_t monotonic, wall;
+  /// The monotonic time before which no thread runs, because of a stall or a packet on the loopback interface.
+  int64_t paused_until;
   /// The monotonic time at which the machine booted, or NEVER between a power loss and the next `vt_run`.
   int64_t booted;
   /// Offsets added to the wall clock and the uptime. Each machine has different offsets because programs seed their
@@ -74,7 +76,7 @@ struct vt_machine {
   uint64_t changes;
   /// The weighted number of unsuccessful polls since any thread last blocked.
   int polls;
-  int hang_timeout;
+  int hang_timeout, cpus;
   size_t max_threads, max_memory;
   vt_state state;
   vt_observer observer;
@@ -101,9 +103,9 @@ struct vt_machine {
   vt_tcp_settings tcp;
   /// The machine's IP addresses, as an array of `interface_address`.
   buffer addresses;
-  bool is_container, has_cached_bytecode;
+  bool is_container, has_cached_bytecode, has_test_tools;
   /// The device IDs of the root file system and of `vt_settings.volume_store`. The arrays below hold the device IDs
-  /// of the VT_TEMPORARY, VT_OVERLAY and VT_SHARED entries.
+  /// of the VT_TEMPORARY, VT_OVERLAY or VT_WRITABLE, and VT_SHARED entries.
   dev_t disk_device, volume_device;
   buffer temporary_devices, overlay_devices, shared_devices;
   /// The device IDs of anonymous pipes, sockets, `/proc` and `/dev/pts`.

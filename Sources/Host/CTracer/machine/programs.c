@@ -90,13 +90,17 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   trace(PTRACE_GETEVENTMSG, machine->init, 0, &pid);
   next_stop((pid_t)pid);
   vt_program *program = allocate(sizeof *program);
+  bool has_priorities = command->is_contended && command->seed / 3 % 3 == 0;
   *program = (vt_program){
     .random = command->seed,
     .shuffle = command->seed,
     .shuffles_threads = command->shuffles_threads,
+    .is_contended = command->is_contended,
+    .has_priorities = has_priorities,
+    .has_stalls = command->is_contended && command->seed / 9 % 2,
     .is_covered = command->is_covered,
-    // Frequent and rare delays expose different races.
-    .delay_bits = 3 + (int)(command->seed % 3) * 2,
+    // Frequent and rare delays expose different races. Each delay ends a period of starvation.
+    .delay_bits = (has_priorities ? 5 : 3) + (int)(command->seed % 3) * 2,
     .max_polls = MAX_POLLS,
     .next = machine->programs,
   };

@@ -27,6 +27,8 @@
 // MARK: Waiting
 
 void make_ready(thread *self) {
+  bool has_timed_out = self->waits != READY && self->waits != DELAY && self->due <= self->machine->monotonic;
+  self->ended_wait = has_timed_out ? SLEEP : self->waits;
   self->waits = READY;
   self->due = NEVER;
   self->order = ++self->machine->turns;
@@ -79,6 +81,14 @@ int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, 
 
 // MARK: Scheduling
 
+uint64_t next_shuffle(vt_program *program) {
+  return program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
+}
+
+void change_priority(thread *self) {
+  if (self->process->program->has_priorities) self->priority = next_shuffle(self->process->program);
+}
+
 static bool can_run(const thread *self) {
   return self->waits == READY && !self->process->is_stopped && !self->is_held;
 }
@@ -90,12 +100,11 @@ static thread *next_ready_thread(vt_machine *machine) {
     thread *each = machine->threads[index];
     if (!can_run(each)) continue;
     count++;
-    if (!first || each->order < first->order) first = each;
+    bool is_tied = first && each->priority == first->priority;
+    if (!first || (is_tied ? each->order < first->order : each->priority > first->priority)) first = each;
   }
-  if (count < 2 || !first->process->program->shuffles_threads) return first;
-  vt_program *program = first->process->program;
-  program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
-  size_t chosen = (program->shuffle >> 33) % count;
+  if (count < 2 || first->priority || !first->process->program->shuffles_threads) return first;
+  size_t chosen = (next_shuffle(first->process->program) >> 33) % count;
   for (size_t index = 0;; index++) {
     if (can_run(machine->threads[index]) && chosen-- == 0) return machine->threads[index];
   }
@@ -173,7 +182,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   int turns = 0;
   // A sync completion may already have halted the machine.
   if (!machine->is_halted) machine->halted = NULL;
-  while (turns < MAX_TURNS && !are_runs_abandoned && !machine->is_halted) {
+  while (turns < MAX_TURNS && !are_runs_abandoned && !machine->is_halted && machine->paused_until <= monotonic) {
     if (end_killed_process(machine)) continue;
     for (vt_program *program = machine->programs; program; program = program->next) pass_input(program);
     thread *next = next_ready_thread(machine);
@@ -196,6 +205,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   charge_tracer_to(machine, NULL);
   machine->clock_owner = NULL;
   machine->state.next = turns < MAX_TURNS ? next_deadline(machine) : monotonic + SECOND / 100000;
+  if (machine->paused_until > monotonic) machine->state.next = machine->paused_until;
   if (machine->is_halted) machine->state.next = monotonic;
   machine->state.is_halted = machine->is_halted;
   machine->is_halted = false;

@@ -54,6 +54,10 @@ int64_t wait_for(thread *, wait_kind, int64_t due, int64_t at_timeout, int64_t a
 /// Counts an unsuccessful poll with the given weight. If the total exceeds the program's limit, blocks the thread
 /// for a millisecond and returns true.
 bool throttle_polling(thread *, int weight);
+/// Returns the next random number for a scheduling decision. Its high bits are the most random.
+uint64_t next_shuffle(vt_program *);
+/// Gives the thread a new random priority, if its program is scheduled by priorities (as in PCT).
+void change_priority(thread *);
 
 // MARK: Running (events.c)
 

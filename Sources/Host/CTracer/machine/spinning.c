@@ -2,12 +2,15 @@
 //
 // The watchdog stops such a thread at a nondeterministic point. That is harmless if the loop has no side effects,
 // because registers and memory are the same after any number of iterations. The tracer detects this by
-// single-stepping, and blocks the thread at the same loop instruction in every run. A failed detection has no
+// single-stepping, and blocks the thread at a loop instruction that the seed chooses. A failed detection has no
 // effect, because the thread only executed instructions that it would have executed anyway.
 //
 // A loop may also increment counters that it never reads, as MongoDB does for statistics. The tracer then sets the
 // counters as if the thread had continued until the first counter reached a multiple of 2^32. That state is also
 // deterministic.
+//
+// Go's `select` draws a random number in every iteration. The tracer replaces the state of that generator with a
+// value from the seed, and keeps it constant while the thread spins, so that all iterations are the same.
 
 #include "../tracer.h"
 #if IS_SUPPORTED
@@ -36,6 +39,11 @@
 /// so large that the loop behaves differently if it compares the counter with a bound, or if the counter has only
 /// 32 bits.
 #define PROBE 0x3FFFFFFFFFFFFFFF
+/// The number of bytes that are examined of a goroutine's stack, and of the Go runtime's record of a thread (`m`).
+#define GO_STACK_SIZE 8192
+#define GO_THREAD_SIZE 2048
+/// Go's generator (wyrand) adds 0xA0761D6478BD642F to its state for each number. This is the inverse modulo 2^64.
+#define INVERSE_WYRAND_STEP 0x939C72E4AF1E62CF
 
 typedef struct user_regs_struct registers;
 
@@ -67,6 +75,7 @@ static bool step(thread *self, registers *now) {
   const int syscall = 0x050F, interrupt = 0xCD, breakpoint = 0xCC;
   if ((code & 0xFFFF) == syscall || (code & 0xFF) == interrupt || (code & 0xFF) == breakpoint) return false;
   update_clock_page(self);
+  if (self->generator) write_memory(self, self->generator, &self->generator_state, sizeof self->generator_state);
   int status = resume(self, PTRACE_SINGLESTEP, 0);
   if (status != W_STOPCODE(SIGTRAP)) {
     self->missed_stop = status ? status : -1;
@@ -223,17 +232,57 @@ static bool advance_counters(thread *self, loop loop, counter *counters, size_t 
   return runs_round(self, loop);
 }
 
+// MARK: Go's random number generator
+
+/// Returns a checksum of a stack that ignores the order of its 16-bit words, because `select` shuffles its cases.
+static uint64_t sum_stack(const thread *self, pointer from, pointer until) {
+  uint16_t words[GO_STACK_SIZE / 2] = {0};
+  read_memory(self, from, words, MIN(until - from, sizeof words));
+  uint64_t sum = 0;
+  for (size_t index = 0; index < COUNT(words); index++) sum += (uint64_t)words[index] * words[index];
+  return sum;
+}
+
+/// Whether the registers and the stack recur within `max_length` steps.
+static bool makes_no_progress(thread *self, registers first, pointer stack_end, int max_length) {
+  uint64_t sum = sum_stack(self, first.rsp, stack_end);
+  for (registers now = first; max_length && step(self, &now); max_length--) {
+    if (!compare(now, first) && sum_stack(self, now.rsp, stack_end) == sum) return true;
+    // The outermost function of the loop depends least on the random numbers.
+    if (now.rsp <= first.rsp) continue;
+    first = now;
+    sum = sum_stack(self, now.rsp, stack_end);
+  }
+  return false;
+}
+
+/// Returns the address of the runtime's random number generator if a goroutine spins and uses it, or else 0.
+static pointer find_generator(thread *self, registers now, int max_length) {
+  // The beginning of `g` in runtime/runtime2.go. Go keeps the running goroutine in r14.
+  struct {
+    pointer stack_start, stack_end, others[4], thread;
+  } goroutine;
+  uint64_t old[GO_THREAD_SIZE / 8], new[COUNT(old)];
+  bool spins = self->process->is_go && read_memory(self, now.r14, &goroutine, sizeof goroutine)
+    && read_memory(self, goroutine.thread, old, sizeof old)
+    && makes_no_progress(self, now, goroutine.stack_end, max_length)
+    && read_memory(self, goroutine.thread, new, sizeof new);
+  for (size_t word = 0; spins && word < COUNT(old); word++) {
+    uint64_t draws = (new[word] - old[word]) * INVERSE_WYRAND_STEP;
+    if (draws && draws < MAX_LOOP_LENGTH) return goroutine.thread + 8 * word;
+  }
+  return 0;
+}
+
 // MARK: Loops
 
-/// Detects a spin loop and advances the thread to a deterministic point in it: the instruction whose register state
-/// sorts lowest. Returns the number of instructions in the loop, or 0 if the thread is not spinning.
-static int find_loop(thread *self) {
+/// Detects a spin loop and advances the thread to a deterministic point in it, counted from the instruction whose
+/// register state sorts lowest. Returns the number of instructions in the loop, or 0 if the thread is not spinning.
+static int enter_loop(thread *self, int max_length) {
   registers now;
   trace(PTRACE_GETREGS, self->tid, 0, &now);
-  // The thread may have been stopped in a system call.
-  if ((long)now.orig_rax >= 0 || !step(self, &now)) return 0;
   SCOPED_BUFFER steps = {0}, counters = {0};
-  int length = 0, lowest = 0, max_length = (int)MIN(STEPS_PER_STOP * self->computing_stops, MAX_LOOP_LENGTH);
+  int length = 0, lowest = 0;
   do {
     append(&steps, &now, sizeof now);
     if (compare(now, ELEMENTS(registers, steps)[lowest]) < 0) lowest = length;
@@ -245,10 +294,27 @@ static int find_loop(thread *self) {
   loop loop = {ELEMENTS(registers, steps) + lowest, length};
   if (!take_steps(self, lowest, &now) || compare(now, loop.steps[0]) || !find_counters(self, loop, &counters))
     return 0;
-  return !counters.count
-      || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters))
-    ? length
-    : 0;
+  size_t count = ELEMENT_COUNT(counter, counters);
+  if (count && !advance_counters(self, loop, ELEMENTS(counter, counters), count)) return 0;
+  // If the thread always stopped at the same instruction, it might always hold a lock that the others need.
+  return take_steps(self, next_random(self->process->program) % length, &now) ? length : 0;
+}
+
+/// Like `enter_loop`, but first makes Go's random numbers constant if the loop uses them.
+static int find_loop(thread *self) {
+  registers now;
+  trace(PTRACE_GETREGS, self->tid, 0, &now);
+  // The thread may have been stopped in a system call.
+  if ((long)now.orig_rax >= 0 || !step(self, &now)) return 0;
+  int max_length = (int)MIN(STEPS_PER_STOP * self->computing_stops, MAX_LOOP_LENGTH);
+  self->generator = find_generator(self, now, max_length);
+  if (!self->generator) return self->missed_stop ? 0 : enter_loop(self, max_length);
+  self->generator_state = next_random(self->process->program);
+  // These steps overwrite the results of earlier random numbers.
+  int length = take_steps(self, max_length, &now) ? enter_loop(self, MAX_LOOP_LENGTH) : 0;
+  // If the thread was not spinning after all, its random numbers changed at a point that depends on the host.
+  if (!length) self->machine->state.nondeterminism = VT_INTERRUPTED;
+  return length;
 }
 
 /// Runs one more iteration of the thread's loop. Returns the loop's length in instructions if the registers are
@@ -269,7 +335,10 @@ static bool wait_if_found(thread *self, int (*search)(thread *)) {
   if (stepping != blocked) trace(PTRACE_SETSIGMASK, self->tid, sizeof stepping, &stepping);
   self->loop_length = search(self);
   if (stepping != blocked) trace(PTRACE_SETSIGMASK, self->tid, sizeof blocked, &blocked);
-  if (!self->loop_length) return false;
+  if (!self->loop_length) {
+    self->generator = 0;
+    return false;
+  }
   self->computing_stops = 0;
   block(self, SPIN, NEVER);
   return true;

@@ -192,7 +192,7 @@ bool vt_hold(vt_machine *machine) {
   if (!held) return false;
   alert_monitor(held);
   if (!can_preempt(held) || held->process->goroutine) return held->is_held = true;
-  // A machine has one CPU, so suspending the thread would stop all goroutines.
+  // With one CPU, suspending the thread would stop all goroutines.
   held->process->goroutine = held->registers.r14;
   return held->process->holds_goroutine = true;
 }

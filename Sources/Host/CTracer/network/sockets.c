@@ -24,12 +24,18 @@
 #include <netinet/in.h>
 #include <sys/un.h>
 
+/// The latency of the loopback interface (`NetworkStack.loopbackTime`), plus a microsecond.
+#define LOOPBACK_TIME 11000
+
 int64_t call_network(
   vt_machine *machine, const virtual_socket *socket, vt_operation operation, vt_socket_call *call) {
   vt_socket_call plain = {0};
   if (!call) call = &plain;
   call->operation = operation;
   call->socket = socket ? socket->number : -1;
+  // Linux delivers loopback packets before the call returns. Pausing all threads while they travel has that effect.
+  int hops = operation == VT_CONNECT ? 3 : operation == VT_SEND || operation == VT_SHUTDOWN;
+  if (hops && machine->programs->is_contended) machine->paused_until = machine->monotonic + hops * LOOPBACK_TIME;
   return machine->network(machine->context, call);
 }
 

@@ -1,5 +1,5 @@
 // System information, resource limits and resource usage. The real values differ between runs, and servers send
-// them to each other, so the tracer reports a machine with one CPU and 8 GiB of memory.
+// them to each other, so the tracer reports a machine with `vt_settings.cpus` CPUs and 8 GiB of memory.
 
 #include "../tracer.h"
 #if IS_SUPPORTED
@@ -112,16 +112,26 @@ HANDLER(getcpu, pointer processor, pointer node) {
 
 static bool exists(const thread *self, pid_t pid) { return !pid || pid == 1 || find_thread(self->machine, pid); }
 
+uint64_t affinity_of(const vt_machine *machine, const thread *target) {
+  uint64_t all = UINT64_MAX >> (VT_MAX_CPUS - machine->cpus);
+  return target ? all & ~target->excluded_cpus : all;
+}
+
 HANDLER(sched_getaffinity, pid_t pid, unsigned size, pointer mask) {
-  const uint64_t processors = 1;
+  const uint64_t processors = affinity_of(machine, pid ? find_thread(machine, pid) : self);
   if (!size || size % sizeof processors) return -EINVAL;
   return !exists(self, pid) ? -ESRCH : copy_out(self, mask, &processors, sizeof processors) ?: (int64_t)sizeof processors;
 }
 
 HANDLER(sched_setaffinity, pid_t pid, unsigned size, pointer mask) {
-  char processors = 0;
-  if (size && !read_memory(self, mask, &processors, 1)) return -EFAULT;
-  return !exists(self, pid) ? -ESRCH : processors & 1 ? 0 : -EINVAL;
+  uint64_t processors = 0;
+  if (size && !read_memory(self, mask, &processors, MIN(size, sizeof processors))) return -EFAULT;
+  if (!exists(self, pid)) return -ESRCH;
+  if (!(processors & affinity_of(machine, NULL))) return -EINVAL;
+  if (!(processors & 1)) record_approximation(self, "getcpu returns 0 even if a thread is pinned to other CPUs.");
+  thread *target = pid ? find_thread(machine, pid) : self;
+  if (target) target->excluded_cpus = ~processors;
+  return 0;
 }
 
 HANDLER(sched_rr_get_interval, pid_t pid, pointer to) {

@@ -83,6 +83,7 @@ thread *add_thread(vt_machine *machine, pid_t tid, process *process) {
   machine->last_virtual_tid =
     machine->network ? (pid_t)status_field(tid, "NSpid:", 10) : machine->last_virtual_tid + 1;
   *new = (thread){.machine = machine, .process = process, .tid = tid, .virtual_tid = machine->last_virtual_tid};
+  change_priority(new);
   make_ready(new);
   if (process->pid == tid) process->virtual_pid = new->virtual_tid;
   append(&machine->thread_storage, &new, sizeof new);

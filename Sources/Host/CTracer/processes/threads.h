@@ -16,10 +16,11 @@ struct thread {
   credentials credentials;
   /// The thread ID on the host, and the thread ID that programs see.
   pid_t tid, virtual_tid;
-  wait_kind waits;
+  /// The current wait, and the wait that has ended since the thread last ran. Any timeout counts as SLEEP.
+  wait_kind waits, ended_wait;
   int64_t due;
-  /// A sequence number that breaks scheduling ties between threads.
-  uint64_t order;
+  /// The ready thread with the highest priority runs next. `order` is a sequence number that breaks ties.
+  uint64_t priority, order;
   /// The registers at the start of `call`.
   struct user_regs_struct registers;
   call call;
@@ -32,6 +33,8 @@ struct thread {
   int missed_stop;
   watchdog_result watchdog_result;
   int64_t cpu_time;
+  /// The CPUs that `sched_setaffinity` has removed from the thread's mask.
+  uint64_t excluded_cpus;
 
   /// The storage for `path` and `other_path` of the current `vt_trigger_point`, as two NUL-terminated strings.
   buffer trigger_paths;
@@ -55,6 +58,9 @@ struct thread {
   uint64_t seen_changes;
   /// The number of instructions in the loop during a SPIN wait.
   int loop_length;
+  /// The address of the random number generator that the loop uses, or 0, and the state in which it is kept.
+  pointer generator;
+  uint64_t generator_state;
   /// The PID of the `vfork` child that the thread is waiting for.
   pid_t child;
   /// The virtual PID of the process that holds the file lock that the thread is waiting for.
@@ -132,7 +138,10 @@ struct vt_program {
     buffer pending;
   } streams[3];
   uint64_t random, shuffle, timestamps;
-  bool shuffles_threads, is_covered;
+  bool shuffles_threads, is_contended, has_priorities, has_stalls, is_covered;
+  /// The number of ended waits of each kind, and the time by which the program will have earned its stalls so far.
+  uint32_t ended_waits[LAST + 1];
+  int64_t stalls_earned_at;
   /// Controls the rate of delays under random thread scheduling: one in 2^`delay_bits` system calls is delayed.
   int delay_bits;
   /// A thread is throttled once its weighted count of unsuccessful polls passes this limit.

@@ -1,15 +1,13 @@
-import FaultlineHealing
 import FaultlineIncidents
-import FaultlineNode
 import FaultlinePrimitives
 
 extension GroupRecorder {
   /// Records the true membership, and what the host's control loop did in its last step.
-  mutating func observe(_ host: MachineHost, at now: Instant) {
+  mutating func observe(_ host: ClusterHost, at now: Instant) {
     guard let membership = host.lifecycle.membership else { return }
     let node = NodeID(UInt32(host.index))
-    for output in host.stepObservations.healing { observe(output, of: node, at: now) }
-    observe(policyFailure: host.stepObservations.policyFailure, of: node, at: now)
+    for output in host.events.healing { observe(output, of: node, at: now) }
+    observe(policyFailure: host.events.policyFailure, of: node, at: now)
     guard membership.covers(host.index) else { return }
     observe(membership.unresponsive.contains(host.index) ? .stopped : .intact, of: node, at: now)
     guard exchange(&membership.hasNewReading, with: false) else { return }

@@ -1,8 +1,8 @@
 import FaultlineControlLoop
 import FaultlineHealing
-import FaultlineNode
+import FaultlineObservation
 import FaultlinePrimitives
-import FaultlineProcesses
+import FaultlineRuntime
 
 /// Runs a `ClusterHealer` on the manager's node. All of its state is lost when the node crashes.
 final class HealingTask: HostTask {
@@ -14,6 +14,7 @@ final class HealingTask: HostTask {
   }
 
   private let run: HealingRun
+  private unowned let manager: ClusterHost
   private let members: [MemberSensors]
   private var healer: ClusterHealer
   private var experience: ExperienceReplica
@@ -27,58 +28,59 @@ final class HealingTask: HostTask {
   private var step: RunningStep?
   private var draws: UInt64 = 0
 
-  init(_ run: HealingRun, on node: Int) {
-    let id = NodeID(UInt32(node))
+  init(_ run: HealingRun, on manager: ClusterHost) {
+    let id = NodeID(UInt32(manager.index))
+    self.manager = manager
     self.run = run
-    members = run.candidates.map { MemberSensors(of: $0, run) }
+    members = run.membership.candidates.map { MemberSensors(of: $0, run) }
     healer = ClusterHealer(id: id, settings: Boxed(run.settings.healer))
     experience = ExperienceReplica(id: id, incarnation: 0, system: run.settings.healer.loop.system)
   }
 
   var deadline: Instant { min(nextCycle, probesEnd, step?.sequence.deadline ?? .never) }
 
-  func advance(on host: MachineHost) throws -> Bool {
+  func advance(on host: HostContext) throws -> Bool {
     guard host.lifecycle.isReady else {
       nextCycle = .never
       return true
     }
     if run.recordsTelemetry, nextCycle == .zero || nextCycle == .never {
-      HealerTracer.initializeCounters(run.settings.healer.loop.system, &host.effects.telemetry)
+      HealerTracer.initializeCounters(run.settings.healer.loop.system, &manager.telemetry)
     }
     let isDue = nextCycle <= host.clock || nextCycle == .never
-    if probesEnd != .never, pollProbes(on: host) || probesEnd <= host.clock { cycle(on: host) }
+    if probesEnd != .never, try pollProbes(on: host) || probesEnd <= host.clock { cycle(on: host) }
     repeat {
       while let output = healer.outputs.popFirst() { take(output, on: host) }
       pollStep(on: host)
     } while !healer.outputs.isEmpty
-    if isDue { beginProbes(on: host) }
+    if isDue { try beginProbes(on: host) }
     return true
   }
 
-  func end(on host: MachineHost) {
+  func end(on host: HostContext) {
     for member in members { member.close(on: host) }
     step?.sequence.cancel()
   }
 
   // MARK: Monitor
 
-  private func beginProbes(on host: MachineHost) {
+  private func beginProbes(on host: HostContext) throws {
     nextCycle = host.clock + run.settings.healer.interval
     areProbesStale = step != nil
     // The rest of the interval is for a step, so that the next probes can see its effect.
     let timeout = run.settings.healer.interval * 3 / 4
     probesEnd = host.clock + timeout
-    for member in members { member.begin(known, until: probesEnd, on: host) }
+    for member in members { try member.begin(known, until: probesEnd, manager.lifecycle.control, on: host) }
   }
 
-  private func pollProbes(on host: MachineHost) -> Bool { members.count { !$0.poll(on: host) } == 0 }
+  private func pollProbes(on host: HostContext) throws -> Bool { try members.count { try !$0.poll(on: host) } == 0 }
 
-  private func cycle(on host: MachineHost) {
+  private func cycle(on host: HostContext) {
     probesEnd = .never
     for member in members {
       guard let reading = member.reading else { continue }
       known.take(reading, from: member.node)
-      run.record(reading.failure.map { .failed($0) } ?? .done, of: HealingRun.membershipSubject)
+      run.record(failure: reading.failure, of: HealingRun.membershipSubject)
     }
     var view = ClusterView(
       members: members.map { $0.member(in: known, at: host.clock) }, leader: known.leader.map { NodeID(UInt32($0)) }
@@ -89,16 +91,16 @@ final class HealingTask: HostTask {
     view.canWipeNodes = true
     healer.cycle(view, decides: true, at: host.clock) { bound in
       draws += 1
-      return avalanche(host.seeds.incarnationSeed &+ draws) % bound
+      return avalanche(host.processes.seeds.incarnationSeed &+ draws) % bound
     }
-    host.stepObservations.policyFailure = healer.policyFailure
+    manager.events.policyFailure = healer.policyFailure
   }
 
   // MARK: Execute
 
-  private func take(_ output: HealerOutput, on host: MachineHost) {
-    host.stepObservations.healing.append(output)
-    if run.recordsTelemetry { tracer.record(output, of: healer, at: host.clock, &host.effects.telemetry) }
+  private func take(_ output: HealerOutput, on host: HostContext) {
+    manager.events.healing.append(output)
+    if run.recordsTelemetry { tracer.record(output, of: healer, at: host.clock, &manager.telemetry) }
     let names = host.cluster.names
     switch output {
     case .decide(let decision):
@@ -121,7 +123,7 @@ final class HealingTask: HostTask {
     }
   }
 
-  private func begin(_ next: HealingStep, on host: MachineHost) {
+  private func begin(_ next: HealingStep, on host: HostContext) {
     let (name, node) = next.nameAndNode
     guard step == nil, let actions = run.settings.actions(named: name) else {
       return healer.finished(.failed, at: host.clock)
@@ -130,12 +132,14 @@ final class HealingTask: HostTask {
     let deadline = host.clock + run.settings.healer.loop.actionLimit
     let completes: HealingDecision? = if case .run = next { healer.currentDecision } else { nil }
     step = RunningStep(
-      title: title, sequence: ActionSequence(actions, for: node.index, known, until: deadline, on: host),
+      title: title,
+      sequence: ActionSequence(
+        actions, for: node.index, known, until: deadline, manager.lifecycle.control, on: host),
       completes: completes)
     log("began \(title)", on: host)
   }
 
-  private func pollStep(on host: MachineHost) {
+  private func pollStep(on host: HostContext) {
     guard let outcome = step?.sequence.poll(on: host), let ended = step.take() else { return }
     switch outcome {
     case .done: log("completed \(ended.title)", on: host)
@@ -145,9 +149,9 @@ final class HealingTask: HostTask {
     healer.finished(outcome == .done ? .done : .failed, at: host.clock)
   }
 
-  private func log(_ text: String, on host: MachineHost) {
+  private func log(_ text: String, on host: HostContext) {
     let line = "[healing] \(text)"
-    host.announce(line)
+    host.log.announce(line)
     host.observer.observe(line: line)
   }
 }

@@ -1,5 +1,7 @@
 import FaultlineEngine
+import FaultlineObservation
 import FaultlinePrimitives
+import FaultlineRuntime
 
 /// An operator action that a manager has ordered. It runs as a task of the target node.
 final class NodeOrder: HostTask {
@@ -17,7 +19,8 @@ final class NodeOrder: HostTask {
   /// The outcome as the sender knows it; nil while the order is in progress.
   fileprivate(set) var outcome: Outcome?
   fileprivate var outcomeOnTarget: Outcome?
-  fileprivate var isDelivered = false
+  /// Nil until the order is delivered.
+  fileprivate unowned var receiver: ClusterHost?
   var isCanceled = false
   private(set) var deadline = Instant.zero
   private let values: [String: String]
@@ -25,28 +28,32 @@ final class NodeOrder: HostTask {
   private var call: HTTPCall?
 
   /// Sends an order. `values` defines additional placeholders.
-  init(_ action: OperatorAction?, _ values: [String: String] = [:], to target: Int, from host: MachineHost) {
+  init(
+    _ action: OperatorAction?, _ values: [String: String] = [:], to target: Int, from host: HostContext,
+    _ control: NodeControl
+  ) {
     self.action = action
     self.values = values
     self.target = target
     sender = host.index
-    host.lifecycle.control.orders.append(self)
+    control.orders.append(self)
   }
 
-  func advance(on host: MachineHost) throws -> Bool {
+  func advance(on host: HostContext) throws -> Bool {
     if let action, !isCanceled, outcomeOnTarget == nil { outcomeOnTarget = try perform(action, on: host) }
     guard isCanceled || outcomeOnTarget != nil else { return true }
     end(on: host)
     return false
   }
 
-  func end(on host: MachineHost) {
+  func end(on host: HostContext) {
     call?.close(on: host)
     command = nil
     outcomeOnTarget = outcomeOnTarget ?? .failed("\(host.name) went down")
   }
 
-  private func perform(_ action: OperatorAction, on host: MachineHost) throws -> Outcome? {
+  private func perform(_ action: OperatorAction, on host: HostContext) throws -> Outcome? {
+    guard let node = receiver else { preconditionFailure("an order runs only after its delivery") }
     let isNew = deadline == .zero
     switch action.kind {
     case .run:
@@ -64,18 +71,18 @@ final class NodeOrder: HostTask {
       if isNew { deadline = host.clock + action.time }
       return deadline <= host.clock ? .done : nil
     case .stop:
-      guard host.role is ServerNode else { return .failed("\(host.name) has no server") }
+      guard node.server != nil else { return .failed("\(host.name) has no server") }
       if isNew {
         deadline = .never
-        host.orders.orderStop(action.stop)
-        host.wake()
+        node.orders.orderStop(action.stop)
+        host.processes.wake()
       }
-      return host.service == .stopped ? .done : nil
+      return node.service == .stopped ? .done : nil
     case .wipe:
-      guard host.service == .stopped else { return .failed("the server of \(host.name) must be stopped first") }
-      host.wipe()
+      guard node.service == .stopped else { return .failed("the server of \(host.name) must be stopped first") }
+      node.wipe()
       return .done
-    case .signal, .files: return host.apply(action, values).map(Outcome.failed) ?? .done
+    case .signal, .files: return node.apply(action, values).map(Outcome.failed) ?? .done
     case .start, .retire: preconditionFailure("the simulation must handle these actions itself")
     }
   }
@@ -88,12 +95,12 @@ final class NodeControl {
   var variantNames: [String] = []
 
   /// Delivers new orders and their outcomes. Called between events.
-  func advance(_ simulation: inout MachineSimulation, _ hosts: [MachineHost]) {
+  func advance(_ simulation: inout MachineSimulation, _ hosts: [ClusterHost]) {
     guard !orders.isEmpty else { return }
-    for order in orders where !order.isCanceled && (!order.isDelivered || order.outcomeOnTarget != nil) {
+    for order in orders where !order.isCanceled && (order.receiver == nil || order.outcomeOnTarget != nil) {
       let target = hosts[order.target]
       // A node that was retired is lost, unlike a spare that has never been started.
-      let exists = !target.faults.isAbsent || target.history.firstStart == nil
+      let exists = !target.context.faults.isAbsent || target.history.firstStart == nil
       if order.sender != order.target, !exists || !simulation.canReach(order.target, from: order.sender) {
         order.outcome = .failed("\(target.name) is unreachable")
       } else {
@@ -104,23 +111,23 @@ final class NodeControl {
     orders.removeAll { $0.isCanceled || $0.outcome != nil }
   }
 
-  private func deliver(_ order: NodeOrder, to target: MachineHost, _ simulation: inout MachineSimulation)
+  private func deliver(_ order: NodeOrder, to target: ClusterHost, _ simulation: inout MachineSimulation)
     -> NodeOrder.Outcome?
   {
-    order.isDelivered = true
+    order.receiver = target
     guard let action = order.action else { return .done }
     if action.kind == .start {
-      guard target.faults.isAbsent || target.orders.stop != nil else { return .done }
+      guard target.context.faults.isAbsent || target.orders.stop != nil else { return .done }
       // `${peers}` must reflect a membership change that the manager has just made.
       target.orders.orderStart(
         after: target.lifecycle.membership == nil ? nil : MembershipSettings.interval * 3 / 2)
       simulation.startServer(of: order.target, variant: action.variantName.flatMap(variantNames.firstIndex))
       return .done
     }
-    guard !target.faults.isAbsent else {
+    guard !target.context.faults.isAbsent else {
       return [.stop, .wipe].contains(action.kind) ? .done : .failed("\(target.name) is absent")
     }
-    target.add(order)
+    target.context.tasks.append(order)
     // If the server has exited by itself, this also ends its restart delay.
     simulation.wake(order.target)
     return nil
@@ -133,13 +140,15 @@ final class ActionSequence {
   private var actions: ArraySlice<OperatorAction>
   private let node: Int
   private let leader: Int
+  private let control: NodeControl
   private let values: [String: String]
   private var order: NodeOrder?
 
   init(
     _ actions: [OperatorAction], for node: Int, _ known: KnownMembership, until deadline: Instant,
-    on host: MachineHost
+    _ control: NodeControl, on host: HostContext
   ) {
+    self.control = control
     self.actions = actions[...]
     self.node = node
     self.deadline = deadline
@@ -152,7 +161,7 @@ final class ActionSequence {
   }
 
   /// Returns the outcome; nil while an action is in progress.
-  func poll(on host: MachineHost) -> NodeOrder.Outcome? {
+  func poll(on host: HostContext) -> NodeOrder.Outcome? {
     if case .failed? = order?.outcome { return order?.outcome }
     let isIdle = order == nil || order?.outcome == .done
     if isIdle, actions.isEmpty { return .done }
@@ -168,7 +177,7 @@ final class ActionSequence {
       case .leader: leader
       case .node: node
       }
-    order = NodeOrder(action, values, to: target, from: host)
+    order = NodeOrder(action, values, to: target, from: host, control)
     return nil
   }
 

@@ -3,17 +3,16 @@ import FaultlineControlLoop
 import FaultlineHealing
 import FaultlinePolicies
 import FaultlinePrimitives
-import FaultlineScenarios
 import FaultlineTelemetry
 
 /// Maps the sensors and actions of a `ClusterHealer` to the interfaces of real servers.
 struct ServerHealingSettings: Hashable, Sendable {
-  /// The source of a sensor's values. Exactly one of the first four properties is set.
+  /// The source of a sensor's values. Exactly one of the first four properties is set, to the name of a value.
   struct Source: Hashable, Sendable {
-    var metric: MetricSelector?
-    var mean: MetricSelector?
-    var increase: MetricSelector?
-    var check: [OperatorAction]?
+    var value: String?
+    var mean: String?
+    var increase: String?
+    var failing: String?
     var cause: String?
   }
 
@@ -27,18 +26,15 @@ struct ServerHealingSettings: Hashable, Sendable {
 
   var healer = ClusterHealingSettings()
   var node = ""
-  var metricsRequest: HTTPRequest?
-  var incarnation: MetricSelector?
+  var incarnation: String?
   var sensors: [String: Source] = [:]
   var actions: [String: [OperatorAction]] = [:]
   var customActions: [String: [OperatorAction]] = [:]
 
-  /// The metrics that the sensors and the incarnation need.
-  var selectors: [MetricSelector] {
-    let ofSensors = sensors.sorted { $0.key < $1.key }.flatMap { _, source in
-      [source.metric, source.increase, source.mean?.sum, source.mean?.count]
-    }
-    return (ofSensors + [incarnation]).compactMap(\.self)
+  /// The values that the sensors and the incarnation need. Only the manager reads them.
+  var valueNames: [String] { Set(numberNames + sensors.values.compactMap(\.failing)).sorted() }
+  var numberNames: [String] {
+    (sensors.values.flatMap { [$0.value, $0.mean, $0.increase] } + [incarnation]).compactMap(\.self)
   }
 
   /// The remediations whose actions are all mapped.
@@ -64,7 +60,7 @@ struct ServerHealingSettings: Hashable, Sendable {
       let cause = known ?? Cause(number, StaticText(keeping: word))
       if known == nil { healer.loop.system.playbook.append(.init(cause, [])) }
       healer.loop.system.sensors.append(
-        Sensor(.init(number), name, unit: source.check == nil ? "" : "s", above: 0, cause))
+        Sensor(.init(number), name, unit: source.failing == nil ? "" : "s", above: 0, cause))
     }
   }
 
@@ -80,7 +76,7 @@ struct ServerHealingSettings: Hashable, Sendable {
 
   static func keys(_ nodes: [String]) -> Section<Self> {
     let list = OperatorAction.list(.healing(nodes))
-    let source = Source.keys(list)
+    let source = Source.keys
     let actions = list.byName { name, _, field throws(ScenarioError) in
       guard !actionNames.contains(name) else { return }
       throw field.keyError(
@@ -96,10 +92,7 @@ struct ServerHealingSettings: Hashable, Sendable {
         "node", \.node, node,
         "The node that runs the loop. It has no server unless it is a member or has its own `command`."
       ).required
-      Key(
-        "metrics", \.metricsRequest, Placeholders(nodes: nodes, extraNames: ["node"]).request,
-        "The request for a member's Prometheus metrics, such as `GET http://${node}:2379/metrics`.")
-      Key("incarnation", \.incarnation, MetricSelector.format, "A metric that changes when a server restarts.")
+      Key("incarnation", \.incarnation, .text, "A value that changes when a server restarts.")
       Key(
         "sensors", source.format.byName(checkSensor), "The source of each sensor, by name.",
         get: { $0.sensors }, set: { $0.declare(sensors: $1) }
@@ -116,8 +109,6 @@ struct ServerHealingSettings: Hashable, Sendable {
         "remove_first", \.healer.removesFirst, .flag,
         "Whether to remove a dead voter before its replacement is added, for servers that reject the other order.")
       ClusterHealingSettings.keys(external: PolicyCommand.basicKeys).map { $0.within(\Self.healer) }
-    } check: { settings, fields throws(ScenarioError) in
-      if !settings.selectors.isEmpty { _ = try fields.required("metrics") }
     }
   }
 
@@ -136,21 +127,21 @@ struct ServerHealingSettings: Hashable, Sendable {
 }
 
 extension ServerHealingSettings.Source {
-  fileprivate static func keys(_ actions: Format<[OperatorAction]>) -> Section<Self> {
-    Section("The source of a sensor's values.", Self()) {
-      Key("metric", \.metric, MetricSelector.format, "A gauge. The value is the sum of the matching series.")
+  fileprivate static var keys: Section<Self> {
+    Section("The value from which a sensor is computed, by its name in `values`.", Self()) {
+      Key("value", \.value, .text, "A number that is used as it is.")
       Key(
-        "mean", \.mean, MetricSelector.format,
-        "A histogram or summary. The value is the mean of its latest observations.")
-      Key("increase", \.increase, MetricSelector.format, "A counter. The value is its increase in the last minute.")
+        "mean", \.mean, .text,
+        "A metric that is a histogram or summary. The sensor is the mean of its latest observations.")
+      Key("increase", \.increase, .text, "A counter. The sensor is its increase in the last minute.")
       Key(
-        "check", \.check, actions,
-        "A health check, as operator actions. The value is the time for which it has been failing.")
+        "failing", \.failing, .text, "A health check. The sensor is the time for which the value could not be read."
+      )
       Key(
         "cause", \.cause, .text.checked(checkName), "For a new sensor, the built-in or new cause that it indicates."
       )
     } check: { _, fields throws(ScenarioError) in
-      _ = try fields.exactlyOne(of: ["metric", "mean", "increase", "check"])
+      _ = try fields.exactlyOne(of: ["value", "mean", "increase", "failing"])
     }
   }
 }

@@ -1,21 +1,23 @@
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineScenarios
 
 extension MachineSystem: MachineAccess {
   func attach(_ arguments: [String], to process: Int) -> (any AttachedCommand)? {
     let host = hosts[process]
-    guard case .isolated = host.kind else { return nil }
+    guard case .isolated = machines[process].kind else { return nil }
     let command = UserCommand(arguments)
-    host.inspect(with: command)
+    host.isInspectionOnly = host.role == nil
+    host.context.tasks.append(command)
     return command
   }
 
   func dumpCrashes(of process: Int, into directory: String) {
     let host = hosts[process]
     host.crashDump.directory = directory
-    host.observer.inspectCrash = { [unowned host] in
-      do { host.crashDump.stacks += try $0.dump(into: directory, host.image) } catch {
+    host.context.observer.inspectCrash = { [unowned host] in
+      do { host.crashDump.stacks += try $0.dump(into: directory, host.context.processes.image) } catch {
         host.crashDump.stacks += "\(error)\n"
       }
     }
@@ -23,9 +25,9 @@ extension MachineSystem: MachineAccess {
 
   func dump(_ process: Int, into directory: String) throws -> String {
     let host = hosts[process]
-    try host.disk?.directory.copy(to: "\(directory)/disk")
-    return try (host.virtual?.processes ?? []).reduce(host.crashDump.stacks) {
-      $0 + (try $1.dump(into: directory, host.image))
+    try host.context.disk?.directory.copy(to: "\(directory)/disk")
+    return try (host.context.processes.machine?.processes ?? []).reduce(host.crashDump.stacks) {
+      $0 + (try $1.dump(into: directory, host.context.processes.image))
     }
   }
 }
@@ -33,7 +35,7 @@ extension MachineSystem: MachineAccess {
 private final class UserCommand: HostTask, AttachedCommand {
   /// The program and its arguments, or empty to start a shell.
   private let arguments: [String]
-  private var process: VirtualProcess?
+  private var process: HostedProcess?
   private var output = [UInt8]()
   private var errors = [UInt8]()
   private(set) var end: (code: Int32, reason: String?)?
@@ -43,13 +45,13 @@ private final class UserCommand: HostTask, AttachedCommand {
   var deadline: Instant { process == nil ? .zero : .never }
   var waitsForInput: Bool { process?.waitsForInput ?? false }
 
-  func advance(on host: MachineHost) -> Bool {
-    let arguments = arguments.isEmpty ? [host.image?.program("/bin/bash", searching: "") ?? "/bin/sh"] : arguments
+  func advance(on host: HostContext) -> Bool {
+    let arguments =
+      arguments.isEmpty ? [host.processes.image?.program("/bin/bash", searching: "") ?? "/bin/sh"] : arguments
     do {
       process =
         try process
-        ?? host.program.launch(.list(arguments), number: .max, hasInput: true, mergesOutput: false, on: host)
-        as? VirtualProcess
+        ?? host.processes.launch(host.prepare(.list(arguments)), number: .max, hasInput: true, mergesOutput: false)
     } catch {
       end = (127, "\(error)")
     }
@@ -65,7 +67,7 @@ private final class UserCommand: HostTask, AttachedCommand {
     return end == nil
   }
 
-  func end(on host: MachineHost) {
+  func end(on host: HostContext) {
     process = nil
     end = (137, "\(host.name) went down")
   }

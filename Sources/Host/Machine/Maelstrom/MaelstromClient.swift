@@ -1,12 +1,13 @@
+import FaultlineClients
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorkloads
 
 /// A client of nodes that speak Maelstrom's protocol. It sends each request once and waits for the reply.
-final class MaelstromClient: HostRole {
+final class MaelstromClient: Client {
   /// The request format for a function (https://github.com/jepsen-io/maelstrom/blob/main/doc/workloads.md).
   private struct Request: Sendable {
     let function: Function
@@ -92,19 +93,17 @@ final class MaelstromClient: HostRole {
     servers = plan.servers(attributedToClient: number)
   }
 
-  func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
-    [("open calls", .number(UInt64(calls.count)))]
-  }
+  var details: [(name: StaticText, value: Detail)] { [("open calls", .number(UInt64(calls.count)))] }
 
   var deadline: Instant { min(nextMonitoringReadAt ?? .zero, calls.first?.deadline ?? .never) }
 
-  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: HostContext) {
     turn += 1
     let node = operation.server.flatMap(plan.names.firstIndex) ?? servers[turn % servers.count]
     send(operation, to: node, for: request, timeout: probe?.timeout, on: host)
   }
 
-  func advance(on host: MachineHost) {
+  func advance(on host: HostContext) {
     while let first = calls.first, first.deadline <= host.clock {
       end(calls.removeFirst(), .timedOut, on: host)
     }
@@ -116,7 +115,7 @@ final class MaelstromClient: HostRole {
   }
 
   private func send(
-    _ operation: Operation, to node: Int, for id: RequestID?, timeout: Nanoseconds? = nil, on host: MachineHost
+    _ operation: Operation, to node: Int, for id: RequestID?, timeout: Nanoseconds? = nil, on host: HostContext
   ) {
     guard let request = Self.requests.first(where: { $0.function == operation.function }) else {
       preconditionFailure("a scenario must use only functions that its client supports")
@@ -139,7 +138,7 @@ final class MaelstromClient: HostRole {
 
   // MARK: Replies
 
-  func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
+  func receive(_ line: LineMessage, on host: HostContext) {
     reading = nil
     problem = nil
     // Ignore a reply that arrives after the timeout. Its request already ended with an unknown outcome.
@@ -175,12 +174,12 @@ final class MaelstromClient: HostRole {
     return definiteErrors.contains(code) ? .failed(error) : .unknown(error)
   }
 
-  private func end(_ call: PendingCall, _ outcome: Outcome, on host: MachineHost) {
+  private func end(_ call: PendingCall, _ outcome: Outcome, on host: HostContext) {
     var outcome = outcome
     outcome.server = plan.names[call.node]
     outcome.argument = call.offsets
     if let id = call.id {
-      host.effects.append(.reply(id, outcome))
+      host.outbox.effects.append(.reply(id, outcome))
     } else if outcome.kind == .ok {
       reading?.monitoringRead = (call.operation, outcome)
     }

@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineSystem
 import FaultlineTelemetry
 
@@ -14,8 +15,9 @@ final class MaelstromNode: HostRole {
   private static let simulator = "c0"
 
   private let plan: MaelstromPlan
+  private unowned let node: ClusterHost
   private let program: MaelstromSettings.Program
-  private var process: (any HostedProcess)?
+  private var process: HostedProcess?
   private var isInitialized = false
   /// The `init` or `topology` request that the program has not responded to yet.
   private(set) var pendingRequest: (type: String, number: Int64, until: Instant)?
@@ -26,35 +28,36 @@ final class MaelstromNode: HostRole {
   private var sent: UInt64 = 0
   private var received: UInt64 = 0
 
-  init(_ program: MaelstromSettings.Program, _ plan: MaelstromPlan) {
+  init(_ program: MaelstromSettings.Program, _ plan: MaelstromPlan, of node: ClusterHost) {
+    self.node = node
     self.program = program
     self.plan = plan
   }
 
-  func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
+  func details(on host: HostContext) -> [(name: StaticText, value: Detail)] {
     [
       ("process", .word(isInitialized ? "runs" : "starts")), ("sent", .number(sent)),
       ("received", .number(received)),
     ]
-      + (host.output.recent.last.map { [("last output", .text($0))] } ?? [])
+      + (host.log.output.recent.last.map { [("last output", .text($0))] } ?? [])
   }
 
   var deadline: Instant { process == nil ? .zero : pendingRequest?.until ?? .never }
 
-  func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
+  func receive(_ line: LineMessage, on host: HostContext) {
     received += 1
     // A program may send requests to services or other nodes before it responds to `init`.
     let mayArrive = isInitialized || line.route == .service || line.route == .message && hasContactedNodes
     guard let process, mayArrive else { return waiting.append(line.line) }
-    host.write(line.line, to: process)
+    host.processes.write(line.line, to: process)
   }
 
-  func advance(on host: MachineHost) throws {
+  func advance(on host: HostContext) throws {
     guard let process else { return try start(on: host) }
     let errors = process.takeErrors()
     for line in errors {
-      try host.log(line)
-      host.takeAssertion(in: line)
+      try host.log.write(line)
+      host.log.takeAssertion(in: line)
     }
     let lines = process.takeLines()
     guard lines.count <= Self.maxMessages else {
@@ -64,8 +67,8 @@ final class MaelstromNode: HostRole {
         "wrote \(lines.count) messages, such as `\(type)`, at a single instant of virtual time")
     }
     for line in lines where !line.isEmpty { try pass(line, on: host) }
-    let hasCrashed = try host.checkCrashes(of: process, errors, allowed: [])
-    if let end = process.end { try host.exit(after: end, of: process, isAllowed: hasCrashed) }
+    let hasCrashed = try node.checkCrashes(of: process, errors, allowed: [])
+    if let end = process.end { try node.exit(after: end, of: process, isAllowed: hasCrashed) }
     guard let pendingRequest, pendingRequest.until <= host.clock else { return }
     let seconds = Self.responseTimeout.count / 1_000_000_000
     throw failure(
@@ -73,31 +76,32 @@ final class MaelstromNode: HostRole {
       .name(pendingRequest.type), on: host)
   }
 
-  private func failure(_ invariant: StaticString, _ what: String, _ clue: Clue, on host: MachineHost)
+  private func failure(_ invariant: StaticString, _ what: String, _ clue: Clue, on host: HostContext)
     -> ProcessFailure
   {
-    let suffix = host.output.recent.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
+    let suffix =
+      host.log.output.recent.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
     return ProcessFailure(violating: invariant, what + suffix, clues: [clue])
   }
 
   // MARK: Simulator requests
 
-  private func start(on host: MachineHost) throws {
+  private func start(on host: HostContext) throws {
     var command = program.effectiveCommand
     command.isCovered = true
-    process = try host.launch(command, number: 0, hasInput: true, mergesOutput: false)
+    process = try host.processes.launch(command, number: 0, hasInput: true, mergesOutput: false)
     let nodes = plan.names.prefix(plan.nodes).map(Value.text)
     sendRequest("init", number: 1, ["node_id": .text(host.name), "node_ids": .list(nodes)], on: host)
   }
 
-  private func sendRequest(_ type: String, number: Int64, _ members: [String: Value], on host: MachineHost) {
+  private func sendRequest(_ type: String, number: Int64, _ members: [String: Value], on host: HostContext) {
     guard let process else { preconditionFailure("a program must start before it receives requests") }
     pendingRequest = (type, number, host.clock + Self.responseTimeout)
     let body = members.merging(["type": .text(type), "msg_id": .integer(number)]) { $1 }
-    host.write(LineMessage(.request, from: Self.simulator, to: host.name, body).line, to: process)
+    host.processes.write(LineMessage(.request, from: Self.simulator, to: host.name, body).line, to: process)
   }
 
-  private func handleResponse(_ body: Value, _ text: String, on host: MachineHost) throws {
+  private func handleResponse(_ body: Value, _ text: String, on host: HostContext) throws {
     guard let process, let request = pendingRequest, body["in_reply_to"]?.integer == request.number else { return }
     guard body["type"]?.text == "\(request.type)_ok" else {
       throw failure(
@@ -117,13 +121,13 @@ final class MaelstromNode: HostRole {
       }
       sendRequest("topology", number: 2, ["topology": .map(Dictionary(uniqueKeysWithValues: neighbors))], on: host)
     }
-    for line in exchange(&waiting, with: []) { host.write(line, to: process) }
+    for line in exchange(&waiting, with: []) { host.processes.write(line, to: process) }
   }
 
   // MARK: Messages
 
   /// Validates a line written by the program and forwards it to its destination.
-  private func pass(_ line: [UInt8], on host: MachineHost) throws {
+  private func pass(_ line: [UInt8], on host: HostContext) throws {
     let text = String(decoding: line.prefix(200), as: UTF8.self)
     func invalid(_ clue: Clue, _ what: String) -> ProcessFailure {
       failure("messages-are-valid", what, clue, on: host)

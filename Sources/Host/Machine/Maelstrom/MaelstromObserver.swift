@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineRuntime
 import FaultlineScenarios
 import FaultlineTelemetry
 
@@ -21,11 +22,11 @@ struct MaelstromObserver: Sendable {
   }
 
   mutating func observe(
-    _ input: Input<MachineProgram>, _ effects: borrowing Effects<MachineProgram>, _ host: MachineHost,
+    _ input: Input<MachineProgram>, _ effects: borrowing Effects<MachineProgram>, _ host: ClusterHost,
     at now: Instant,
     _ report: inout ProcessReport
   ) {
-    if let node = host.role as? MaelstromNode, pendingRequest[host.index]?.type != node.pendingRequest?.type {
+    if case .maelstromNode(let node) = host.role, pendingRequest[host.index]?.type != node.pendingRequest?.type {
       pendingRequest[host.index] = node.pendingRequest.map { ($0.type, now) }
     }
     var isReaction = false
@@ -37,7 +38,7 @@ struct MaelstromObserver: Sendable {
         replicas.recordReceipt(value, on: host.index, from: node, at: now)
       }
     case .message(_, let sender):
-      guard let client = host.role as? MaelstromClient else { break }
+      guard case .maelstromClient(let client) = host.role else { break }
       let node = sender.host.index
       if let reading = client.reading {
         replicas.read(reading, on: node, at: now)
@@ -63,12 +64,12 @@ struct MaelstromObserver: Sendable {
   }
 
   private static func record(
-    _ reading: MaelstromClient.ReplicaRead, of client: MachineHost, at now: Instant, in events: inout [HistoryEvent]
+    _ reading: MaelstromClient.ReplicaRead, of client: ClusterHost, at now: Instant, in events: inout [HistoryEvent]
   ) {
     guard let (operation, outcome) = reading.monitoringRead else { return }
     // Count down from the maximum to avoid the workload's operation numbers.
     let number = UInt64.max - UInt64(events.count)
-    let begunAt = max(.zero, now - (client.clock - reading.requestedAt))
+    let begunAt = max(.zero, now - (client.context.clock - reading.requestedAt))
     for (kind, time, fields) in [
       (HistoryEvent.Kind.invoke, begunAt, operation.arguments), (.outcome(.ok), now, outcome.results),
     ] {

@@ -1,12 +1,11 @@
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineSystem
-import FaultlineTelemetry
 
 /// A simulated Maelstrom service that nodes can call
 /// (https://github.com/jepsen-io/maelstrom/blob/main/doc/services.md).
-final class MaelstromService: HostRole {
+final class MaelstromService {
   enum Kind: String, CaseIterable, Sendable {
     /// A linearizable store.
     case linearizable = "lin-kv"
@@ -46,9 +45,7 @@ final class MaelstromService: HostRole {
     states = Array(repeating: State(), count: kind == .eventual ? 2 : 1)
   }
 
-  func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] { [] }
-
-  func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
+  func receive(_ line: LineMessage, from sender: Endpoint, on host: HostContext, _ context: inout StepContext) {
     var reply = reply(to: line.body, from: sender.host, &context)
     reply["in_reply_to"] = line.body["msg_id"]
     host.send(LineMessage(.service, from: host.name, to: host.cluster.names[sender.host.index], reply), to: sender)

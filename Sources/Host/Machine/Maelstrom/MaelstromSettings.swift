@@ -3,9 +3,9 @@ import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineScenarios
 import FaultlineSystem
-import FaultlineTelemetry
 import FaultlineWorkloads
 
 /// The settings of the `external` program, which runs a Maelstrom executable on each node.
@@ -15,7 +15,6 @@ package struct MaelstromSettings: Hashable, Sendable {
     var command = ProcessCommand([])
     var mounts: [String] = []
     var isIsolated = true
-    var isRealTime = false
 
     var effectiveCommand: ProcessCommand {
       var whole = command
@@ -73,11 +72,6 @@ extension MaelstromSettings: ProcessSettings {
         "mounts", \.mounts, .mounts, "Additional host files and directories that isolated nodes can read."
       )
       .written { !$0.mounts.isEmpty }.otherwise("none")
-      Key(
-        "time", \.isRealTime, .word(["virtual": false, "real": true]),
-        "Whether processes run in `virtual` or `real` time. Real-time runs are not reproducible. "
-          + "Faultline falls back to real time if the host does not allow `ptrace`."
-      )
     }
 
   /// The scenario keys that a single node can override, for example to form a mixed-version cluster.
@@ -106,7 +100,11 @@ extension MaelstromSettings: ProcessSettings {
   private var programs: [Program] { nodes.indices.map { overrides[$0] ?? program } + variants }
 
   package var unmetRequirement: String? {
-    MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) }).missingMount
+    if let reason = VirtualMachine.unavailableReason {
+      return "programs cannot run on virtual time here, because \(reason)"
+    }
+    return MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) })
+      .missingMount
       .map { "\($0) does not exist and cannot be mounted" }
   }
   package func finalReads(of workload: any Workload) -> FinalReads { .afterSettling }
@@ -114,10 +112,6 @@ extension MaelstromSettings: ProcessSettings {
   package var notes: [String] { [] }
   package var imageNotes: [String] { [] }
   package var hasHealthChecks: Bool { false }
-  package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.unavailableReason != nil }
-  package var realTimeReason: String? {
-    programs.contains(where: \.isRealTime) ? nil : VirtualMachine.unavailableReason
-  }
 
   package func without(node: Int) -> MaelstromSettings? {
     var settings = MaelstromSettings(Self.nodeNames(count: nodes.count - 1))
@@ -149,9 +143,6 @@ extension MaelstromSettings: ProcessSettings {
 
   /// Returns the machine kind for each node. All nodes use the same kind.
   private func machines(in cluster: MachineCluster) -> [MachineHost.Kind] {
-    if isRealTime {
-      return Array(repeating: .realTime(ScratchDirectory(), RealTimeMachine.Start()), count: nodes.count)
-    }
     guard programs.allSatisfy(\.isIsolated), VirtualMachine.isolationUnavailableReason == nil,
       let mounts = MachineImage.mounts(
         showing: Set(programs).flatMap { $0.effectiveCommand.hostDirectories + $0.mounts })
@@ -169,7 +160,7 @@ extension MaelstromSettings: ProcessSettings {
     let cluster = MachineCluster(names: shared.names, nodes: nodes.count)
     let kinds = machines(in: cluster) + Array(repeating: .simulated, count: shared.names.count - nodes.count)
     let configuration = HostConfiguration(scenario, cluster, telemetry, connectsHosts: false)
-    let hosts = kinds.enumerated().map { MachineHost($0, $1, configuration, ClusterLifecycle()) }
+    let hosts = kinds.enumerated().map { MachineHost(ClusterHost($0, configuration, ClusterLifecycle()), $1) }
     var requests = scenario.workload?.arrivals(nodes: nodes.count) { $0 }
     // The protocol cannot express a compare-and-set that expects an absent key.
     requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }
@@ -177,9 +168,11 @@ extension MaelstromSettings: ProcessSettings {
     var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
       index, variant in
       let client = index - nodes.count
-      if client < 0 { return MaelstromNode(variant ?? overrides[index] ?? program, shared) }
-      if client < shared.clients { return MaelstromClient(number: client, shared) }
-      return MaelstromService(MaelstromService.Kind.allCases[client - shared.clients])
+      if client < 0 {
+        return .maelstromNode(MaelstromNode(variant ?? overrides[index] ?? program, shared, of: hosts[index].node))
+      }
+      if client < shared.clients { return .maelstromClient(MaelstromClient(number: client, shared)) }
+      return .maelstromService(MaelstromService(.allCases[client - shared.clients]))
     }
     plan.interface.messageKinds = Self.messageKinds
     // Clients and services cannot detect duplicates, and Maelstrom never duplicates their messages.
@@ -188,9 +181,6 @@ extension MaelstromSettings: ProcessSettings {
   }
 
   package func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError) {
-    if isRealTime {
-      throw field.keyError("a process that runs in real time cannot be halted by a trigger; remove the trigger")
-    }
     try trigger.check(field, commands: trigger.nodes.map { (overrides[$0.index] ?? program).command.arguments })
   }
 
@@ -200,15 +190,7 @@ extension MaelstromSettings: ProcessSettings {
 }
 
 extension MaelstromSettings: InputDeclaring {
-  package var declaredInputs: [DeclaredInputs] {
-    var inputs = DeclaredInputs()
-    inputs.variables = ["PATH", "HOME"]
-    if isRealTime {
-      inputs.untracedCommands = Set(programs.map(\.effectiveCommand))
-      inputs.trees = Set(programs.flatMap(\.mounts))
-    }
-    return [inputs]
-  }
+  package var declaredInputs: [DeclaredInputs] { [DeclaredInputs(variables: ["PATH", "HOME"])] }
 }
 
 extension Scenario.Measure {

@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineRuntime
 import FaultlineScenarios
 
 /// Retries the command of an `eventually` expectation until it succeeds or times out.
@@ -27,7 +28,7 @@ final class EventualCommand: HostTask {
   }
 
   /// Advances the check. Returns true once its result is stored in the report.
-  func poll(_ simulation: inout MachineSimulation, _ hosts: [MachineHost], _ context: SettleContext) -> Bool {
+  func poll(_ simulation: inout MachineSimulation, _ hosts: [ClusterHost], _ context: SettleContext) -> Bool {
     let host = context.nodes.map { hosts[$0] }.first { check.node == nil || check.node == $0.name }
     let result =
       if let host { attempt(on: host, &simulation) } else {
@@ -37,7 +38,7 @@ final class EventualCommand: HostTask {
     return result != nil
   }
 
-  private func attempt(on host: MachineHost, _ simulation: inout MachineSimulation) -> SettleReport.CommandResult? {
+  private func attempt(on host: ClusterHost, _ simulation: inout MachineSimulation) -> SettleReport.CommandResult? {
     let now = simulation.now
     if let result = exchange(&unread, with: nil) {
       guard let failure = result.failure else { return .passed(after: now - schedule.start, at: now) }
@@ -54,18 +55,18 @@ final class EventualCommand: HostTask {
     guard job == nil, now >= retryAt, host.role != nil else { return nil }
     job = RepeatingCommand(command, label: "eventually")
     begunAt = now
-    host.add(self)
+    host.context.tasks.append(self)
     simulation.wake(host.index)
     return nil
   }
 
   var deadline: Instant { job?.deadline ?? .never }
 
-  func advance(on host: MachineHost) throws -> Bool {
+  func advance(on host: HostContext) throws -> Bool {
     unread = try job?.advance(on: host)
     if unread != nil { job = nil }
     return job != nil
   }
 
-  func end(on host: MachineHost) { job = nil }
+  func end(on host: HostContext) { job = nil }
 }

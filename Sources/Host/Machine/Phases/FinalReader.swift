@@ -1,19 +1,12 @@
+import FaultlineClients
 import FaultlineHistories
 import FaultlineNode
+import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineTimeline
 import FaultlineWorkloads
-
-/// An operation that a client sends in addition to the workload.
-struct Probe {
-  let request: RequestID
-  let operation: Operation
-  let timeout: Nanoseconds
-  /// Whether the client must close its connections before sending the probe.
-  let reconnects: Bool
-}
 
 /// A client and the server to which it sends requests.
 struct Route: Hashable {
@@ -47,7 +40,7 @@ final class FinalReader {
   private let scenario: Scenario
   private let generator: Generator
   private let choices: Choices
-  private let hosts: [MachineHost]
+  private let hosts: [ClusterHost]
   private var routes: [Route]
   private var stage = Stage.done
   private var schedule = RetrySchedule(start: .zero, limit: .zero)
@@ -65,7 +58,7 @@ final class FinalReader {
   /// Whether a request failed until the deadline, or the replicas did not converge.
   private(set) var hasGivenUp = false
 
-  init(_ scenario: Scenario, _ generator: Generator, seed: UInt64, hosts: [MachineHost], routes: [Route]) {
+  init(_ scenario: Scenario, _ generator: Generator, seed: UInt64, hosts: [ClusterHost], routes: [Route]) {
     self.scenario = scenario
     self.generator = generator
     self.hosts = hosts
@@ -158,7 +151,7 @@ final class FinalReader {
       timeout: max(scenario.workload?.timeout ?? .zero, minTimeout),
       reconnects: failures.nonzeroBitCount == 1)
     inFlight = probe
-    hosts[request.route.client].sendInNextStep(probe)
+    hosts[request.route.client].probe = probe
     simulation.wake(request.route.client)
     return false
   }

@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineRuntime
 
 /// Makes everything that a node has written durable, once, at `Scenario.syncAt`.
 final class InitialSync: HostTask {
@@ -8,7 +9,7 @@ final class InitialSync: HostTask {
 
   init(at time: Instant) { delay = time - .zero }
 
-  func advance(on host: MachineHost) -> Bool {
+  func advance(on host: HostContext) -> Bool {
     if deadline == .never, host.lifecycle.isReady { deadline = host.clock + delay }
     guard host.clock >= deadline else { return true }
     host.disk?.syncAll()

@@ -1,5 +1,4 @@
 import FaultlinePrimitives
-import FaultlineProcesses
 import FaultlineScenarios
 
 /// Counts the connections, descriptors and threads of each host whenever a fault begins, and finds those that grow.
@@ -16,12 +15,12 @@ package struct LeakCheck {
   /// Faults that begin closer together count as one.
   private static let minInterval = Nanoseconds.milliseconds(100)
 
-  private let hosts: [MachineHost]
+  private let hosts: [ClusterHost]
   private var series: [Series]
   private var faultCount = 0
   private var nextSampleAt = Instant.zero
 
-  init(_ hosts: [MachineHost]) {
+  init(_ hosts: [ClusterHost]) {
     self.hosts = hosts
     series = hosts.map { _ in Series() }
   }
@@ -36,11 +35,13 @@ package struct LeakCheck {
   }
 
   /// Returns the host's samples since its server started, with one for the present.
-  private func samples(of host: MachineHost) -> [[Int]] {
-    guard host.role != nil, let processes = host.virtual?.processes, !processes.isEmpty else { return [] }
+  private func samples(of host: ClusterHost) -> [[Int]] {
+    guard host.role != nil, let processes = host.context.processes.machine?.processes, !processes.isEmpty else {
+      return []
+    }
     let earlier = series[host.index]
     let present = [
-      host.network.stack.connections.count, processes.reduce(0) { $0 + $1.descriptorCount },
+      host.context.network.stack.connections.count, processes.reduce(0) { $0 + $1.descriptorCount },
       processes.reduce(0) { $0 + $1.threadCount },
     ]
     return (earlier.serverStartedAt == host.history.serverStartedAt ? earlier.samples : []) + [present]

@@ -6,7 +6,7 @@ import FaultlineTimeline
 
 /// Determines whether a node has recovered: it is ready and stable, and ends as it does in the baseline run.
 struct NodeRecoveryCheck {
-  let host: MachineHost
+  let host: ClusterHost
   /// The process exits on this node that were followed by a restart.
   let exits: [ProcessExit]
   /// The exit with which the node's command finished after a fault had begun; nil if it did not.
@@ -66,11 +66,10 @@ struct NodeRecoveryCheck {
   }
 
   private var unrecoveredReason: FailureReason? {
-    guard let role = host.role else { return .init("it was down", [.kind("it-was-down")]) }
-    let server = role as? ServerNode
-    if let reason = server?.unrecoveredReason(on: host, hasClients: scenario.workload != nil) { return reason }
+    guard host.role != nil else { return .init("it was down", [.kind("it-was-down")]) }
+    if let reason = host.server?.unrecoveredReason(hasClients: scenario.workload != nil) { return reason }
     // Some servers listen only while they are the leader. A wrapper script can outlive the server that it started.
-    guard host.history.hasListened, !host.network.stack.acceptsConnections, host.program.leader == nil,
+    guard host.history.hasListened, !host.context.network.stack.acceptsConnections, host.program.leader == nil,
       host.program.health == nil, baseline(.zero)?.listeners.contains(host.index) == true
     else { return nil }
     return .init("it did not listen on any port, although it does without faults", [.kind("stopped-listening")])

@@ -1,4 +1,6 @@
+import FaultlineClients
 import FaultlineNode
+import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
@@ -35,7 +37,7 @@ final class RecoveryWatch {
   private static let judgmentsInElapsedTime: Int64 = 8
 
   private let scenario: Scenario
-  private let hosts: [MachineHost]
+  private let hosts: [ClusterHost]
   private let context: SettleContext
   private let earlierFailures: Int
   private let ampleWindow: Int
@@ -49,7 +51,7 @@ final class RecoveryWatch {
   /// Judging takes time in proportion to the attempts, so it waits until the result may have changed.
   private var nextJudgment = (completions: 0, at: Instant.zero)
 
-  init(_ scenario: Scenario, _ hosts: [MachineHost], _ context: SettleContext) {
+  init(_ scenario: Scenario, _ hosts: [ClusterHost], _ context: SettleContext) {
     self.scenario = scenario
     self.hosts = hosts
     self.context = context
@@ -58,7 +60,7 @@ final class RecoveryWatch {
   }
 
   private var ledger: ServiceLedger { hosts[0].ledger }
-  private var clients: ArraySlice<MachineHost> { hosts.dropFirst(hosts[0].cluster.nodes) }
+  private var clients: ArraySlice<ClusterHost> { hosts.dropFirst(hosts[0].cluster.nodes) }
   private var names: [String] { hosts[0].cluster.names }
   private var hasOperations: Bool { scenario.workload.map { !$0.isSuite } ?? false }
   private var runsTests: Bool { scenario.workload?.operations.base is TestRuns }
@@ -88,7 +90,7 @@ final class RecoveryWatch {
 
   private func hastenHealthCheck(of node: Int, _ simulation: inout MachineSimulation) {
     let pause = hasOperations ? nil : Self.healthCheckPause
-    if (hosts[node].role as? ServerNode)?.hastenHealthCheck(pause: pause) == true { simulation.wake(node) }
+    if hosts[node].server?.hastenHealthCheck(pause: pause) == true { simulation.wake(node) }
   }
 
   /// Slows the clients down after too many errors. Call this after each completed attempt.
@@ -98,7 +100,9 @@ final class RecoveryWatch {
       throttledAt = simulation.now
       simulation.throttleWorkload(pause: Self.throttledPause)
     }
-    for client in clients where client.role is ReportingClient { client.schedule.requestPause(Self.throttledPause) }
+    for client in clients where client.reportingClient != nil {
+      client.context.processes.schedule.requestPause(Self.throttledPause)
+    }
   }
 
   /// Lightens the load while an ample window only needs time to pass, or restores it.
@@ -145,8 +149,7 @@ final class RecoveryWatch {
     setWaiting(isWaiting, &simulation)
     // A client that paces itself cannot be slowed down, so it is stopped once the wait has become expensive.
     for client in isWaiting && recovery.window.count > ampleWindow * Self.maxAmpleWindows ? clients : [] {
-      (client.role as? ReportingClient)?.stop()
-      if client.role is ReportingClient { simulation.wake(client.index) }
+      client.stopReporting(in: &simulation)
     }
     let pause = (now - context.schedule.start) / Self.judgmentsInElapsedTime
     let limits = [start, context.schedule.deadline].filter { $0 > now }
@@ -191,7 +194,7 @@ final class RecoveryWatch {
       if tests.contains(where: { $0.isServed && $0.ended > context.healedAt }) { return true }
     }
     let isReported = hasOperations && scenario.workload?.isGenerated == false
-    if isReported, !clients.contains(where: { ($0.role as? ReportingClient)?.isRunning ?? true }) { return true }
+    if isReported, !clients.contains(where: { $0.reportingClient?.isRunning ?? true }) { return true }
     let timeline = ledger.timeline.filter { !hasOperations || $0.origin != .healthCheck }
     let idleTime = now - max(context.healedAt, timeline.attempts.last?.ended ?? .zero)
     guard idleTime >= Self.minIdleTime else { return false }
@@ -287,7 +290,7 @@ final class RecoveryWatch {
   private func failure(_ detail: String, _ error: Attempt?, clues: [Clue]? = nil, alternativeCause: String?)
     -> SettleReport.Failure
   {
-    let secrets = hosts[0].secrets
+    let secrets = hosts[0].context.secrets
     let text = detail + (error?.error.map { "; the last error was: \($0)" } ?? "")
     return .init(
       .serviceRecovers, secrets.sanitized(text),
@@ -308,7 +311,8 @@ final class RecoveryWatch {
       ledger.lastDials[error.client].map({ $0 < context.healedAt }) == true
     else { return nil }
     let isConnected =
-      !client.network.stack.connections.isEmpty && WaitAnalysis(hosts).halfOpenConnections(of: client).isEmpty
+      !client.context.network.stack.connections.isEmpty
+      && WaitAnalysis(hosts).halfOpenConnections(of: client).isEmpty
     return isConnected ? nil : "the client \(client.name) never reconnected"
   }
 

@@ -1,4 +1,5 @@
 import FaultlineEngine
+import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
@@ -39,8 +40,6 @@ final class RunPhases {
   private static let minInterval = Nanoseconds.milliseconds(10)
   private static let maxInterval = Nanoseconds.milliseconds(250)
   private static let pollsInElapsedTime: Int64 = 100
-  /// The time limit of the settle phase in real-time runs, where the default limit would take minutes.
-  private static let realTimeLimit = Nanoseconds.seconds(10)
   /// The time limit for retrying interrupted actions. A limit is needed because a command that already took effect
   /// may fail on every retry.
   private static let actionRetryTimeout = Nanoseconds.seconds(30)
@@ -48,7 +47,7 @@ final class RunPhases {
   private static let observationTime = Nanoseconds.seconds(5)
 
   private let scenario: Scenario
-  private let hosts: [MachineHost]
+  private let hosts: [ClusterHost]
   /// Nil unless Faultline generates the workload.
   private let reader: FinalReader?
   private var phase = Phase.faults
@@ -67,7 +66,7 @@ final class RunPhases {
   private var leakCheck: LeakCheck?
   private var baselines: [Nanoseconds: BaselineBehavior?] = [:]
 
-  init(_ scenario: Scenario, hosts: [MachineHost], reader: FinalReader?) {
+  init(_ scenario: Scenario, hosts: [ClusterHost], reader: FinalReader?) {
     self.scenario = scenario
     self.hosts = hosts
     self.reader = reader
@@ -84,7 +83,6 @@ final class RunPhases {
   private var lifecycle: ClusterLifecycle { hosts[0].lifecycle }
   private var hasFailed: Bool { !ledger.report.failures.isEmpty }
   private var checksRecovery: Bool { !scenario.settle.skipped.contains(.serviceRecovers) }
-  private var isRealTime: Bool { scenario.cluster.program.processes?.isRealTime == true }
 
   /// Whether an attempt completed since the last call to `advance`.
   var hasNewCompletions: Bool { if case .faults = phase { false } else { ledger.completions != seenCompletions } }
@@ -109,7 +107,6 @@ final class RunPhases {
       guard lifecycle.suite?.isOver ?? true else { return nil }
       begunAt = now
       simulation.stopInjectingFaults()
-      lifecycle.template?.stopDrivers()
       return .healing
     case .healing:
       // The last test can wait ten minutes for a server in a crash loop.
@@ -190,8 +187,8 @@ final class RunPhases {
     ledger.report.damagedNodes = refusing.map { hosts[$0].name }
     let nodes = refusing == present ? present : present.filter { !refusing.contains($0) }
     // Toxics are faults too, and end now.
-    let proxyHosts = lifecycle.changedProxyHosts.sorted().filter { hosts[$0].role != nil }
-    lifecycle.areFaultsOver = true
+    let proxyHosts = lifecycle.proxyChanges.hosts.sorted().filter { hosts[$0].role != nil }
+    lifecycle.proxyChanges.areOver = true
     for host in proxyHosts { simulation.wake(host) }
     let heal = proxyHosts.isEmpty ? max(healedAt, simulation.readyAt) : simulation.now
     let context = SettleContext(
@@ -208,10 +205,8 @@ final class RunPhases {
   }
 
   private func retrySchedule(from start: Instant) -> RetrySchedule {
-    let limit =
-      isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
     let bound = scenario.recovery?.bound ?? .zero
-    return RetrySchedule(start: start, limit: max(limit, bound), measuredTime: bound)
+    return RetrySchedule(start: start, limit: max(scenario.settle.limit, bound), measuredTime: bound)
   }
 
   /// Returns true once the nodes and the attempts have recovered, or a failure has been reported.
@@ -230,7 +225,7 @@ final class RunPhases {
     }
     // The operations may fail for another reason than the node, and an accepted finding must not hide that.
     let isRunningCluster =
-      reader != nil && !runsTests && failures.allSatisfy { hosts[$0.node].network.stack.acceptsConnections }
+      reader != nil && !runsTests && failures.allSatisfy { hosts[$0.node].context.network.stack.acceptsConnections }
     if failures.isEmpty || isRunningCluster, checksRecovery {
       guard !runsTests || now >= end else { return false }
       guard watch.isDecided(&simulation, coverageSince: end) else {
@@ -247,11 +242,7 @@ final class RunPhases {
 
   private func stopWorkload(_ simulation: inout MachineSimulation) {
     simulation.stopWorkload()
-    for client in hosts {
-      guard let role = client.role as? ReportingClient else { continue }
-      role.stop()
-      simulation.wake(client.index)
-    }
+    for host in hosts { host.stopReporting(in: &simulation) }
   }
 
   private func repeatReadinessChecks(
@@ -263,7 +254,7 @@ final class RunPhases {
       // A readiness command may test for a role that a failover changes, so a client's request is the better check.
       let hasRoles = host.program.leader != nil || host.values.latest[ValueName.role] != nil
       guard !hasClients || !hasRoles && (runsTests || !used.contains(host.name)) else { continue }
-      guard (host.role as? ServerNode)?.repeatReadinessCheck() == true else { continue }
+      guard host.server?.repeatReadinessCheck() == true else { continue }
       ledger.report.hasCheckedReadiness = true
       simulation.wake(host.index)
     }
@@ -271,7 +262,7 @@ final class RunPhases {
 
   /// The time until which the system is watched; zero if there was no fault or restart.
   private func endOfObservation(_ context: SettleContext) -> Instant {
-    guard !isRealTime, checksRecovery else { return .zero }
+    guard checksRecovery else { return .zero }
     let restarts = context.nodes.map { hosts[$0].history }.filter { !$0.hasFinished && $0.hasRestarted }
     // Later starts are those of periodic jobs, which never end, or follow crashes, which `NodeRecoveryCheck` awaits.
     let latest = context.schedule.start + scenario.cluster.restartAfter
@@ -323,11 +314,6 @@ final class RunPhases {
       let failure = SettleReport.Failure(.serviceRecovers, "a node may be hung or idle", alternativeCause: cause)
       failures.append(NodeFailure(node: node, failure: failure, extraTime: .zero - context.schedule.limit))
     }
-    if let test = lifecycle.template?.runningCommand {
-      let detail = "\(test.name) was still running after \(context.schedule.limitText) without a fault"
-      failures.append(
-        NodeFailure(node: test.node, failure: .init(.serviceRecovers, detail, clues: [.kind("test-hangs")])))
-    }
     return failures
   }
 
@@ -378,7 +364,7 @@ final class RunPhases {
   private func completeReport(_ context: SettleContext) {
     let analysis = WaitAnalysis(hosts)
     ledger.report.waits += clientWaits.isEmpty ? analysis.halfOpen : clientWaits
-    ledger.report.listeningNodes = context.nodes.filter { hosts[$0].network.stack.acceptsConnections }
+    ledger.report.listeningNodes = context.nodes.filter { hosts[$0].context.network.stack.acceptsConnections }
     ledger.isComplete = true
     guard hasFailed else { return }
     let attempts = ledger.timeline.attempts

@@ -1,15 +1,18 @@
 import FaultlineConfiguration
 import FaultlineEngine
+import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineScenarios
+import FaultlineTestControl
 
 /// Tracks cluster membership and startup progress. All hosts of a run share one instance.
 ///
 /// A role starts when the roles in its `after` list are done, and is done when its nodes are ready and its `init`
-/// has run. Then the cluster-wide `init` runs, the nodes pass their `after_init` checks, any test template is
-/// prepared, and the clients start. A node with `depends_on` also waits for those nodes.
-final class ClusterLifecycle {
+/// has run. Then the cluster-wide `init` runs, the nodes pass their `after_init` checks, and
+/// the clients start. A node with `depends_on` also waits for those nodes.
+final class ClusterLifecycle: ClusterProgress {
   private struct Stage {
     enum State { case waiting, starting, initializing, done }
 
@@ -29,17 +32,14 @@ final class ClusterLifecycle {
   private(set) var failure: String?
   /// The startup stages: one per role, followed by one for the whole cluster.
   private var stages: [Stage] = []
-  private var hosts: [Unmanaged<MachineHost>] = []
+  private var hosts: [Unmanaged<ClusterHost>] = []
   let volumes = RunVolumes()
   let control = NodeControl()
   private(set) var membership: TrueMembership?
   var healing: HealingRun?
   var suite: SuiteRun?
-  /// The hosts whose proxies a program has changed.
-  var changedProxyHosts: Set<Int> = []
-  var areFaultsOver = false
+  let proxyChanges = ProxyChanges()
   private var limit = Nanoseconds.zero
-  private(set) var template: TemplateRun?
   /// The `depends_on` conditions of each node that has not started yet.
   private var dependencies: [Int: [(node: Int, condition: ServerSettings.Program.Condition)]] = [:]
   /// The nodes whose one-off job completed at least once. These nodes count as ready while they restart.
@@ -50,11 +50,10 @@ final class ClusterLifecycle {
   init() {}
 
   /// Creates the startup stages from the settings.
-  init(_ settings: ServerSettings, template: TemplateRun?) {
+  init(_ settings: ServerSettings) {
     control.variantNames = [Scenario.baseVariant] + settings.variantNames
-    membership = settings.membership.map { TrueMembership($0, candidates: settings.candidates) }
-    guard settings.hasStartUp || template != nil else { return }
-    self.template = template
+    membership = settings.membershipSource.map(TrueMembership.init)
+    guard settings.hasStartUp else { return }
     for (node, program) in settings.overrides
     where !program.dependencies.isEmpty && !settings.absent.contains(where: { $0.index == node }) {
       dependencies[node] = settings.nodes.enumerated().compactMap { other, name in
@@ -78,7 +77,7 @@ final class ClusterLifecycle {
   }
 
   /// Registers the hosts that share this object. It does not retain them, because they own it.
-  func register(_ hosts: [MachineHost]) {
+  func register(_ hosts: [ClusterHost]) {
     precondition(self.hosts.isEmpty, "the hosts must be registered only once")
     self.hosts = hosts.map(Unmanaged.passUnretained)
   }
@@ -106,15 +105,26 @@ final class ClusterLifecycle {
   /// Returns the nodes that lists such as `${peers}` omit on the given host.
   func unlisted(for host: Int) -> Set<Int> {
     guard let membership else { return absent }
-    let covered = membership.candidates.filter(membership.covers)
+    let covered = membership.source.candidates.filter(membership.covers)
     return absent.subtracting(covered).union(covered.filter { membership.known[$0] == nil && $0 != host })
   }
 
-  /// Creates the tasks that the cluster's settings add to a new incarnation of a host.
-  func tasks(on host: MachineHost) -> [any HostTask] {
-    var tasks: [any HostTask] = template?.tasks(on: host) ?? []
-    if let membership, membership.candidates.contains(host.index) { tasks.append(MembershipProbe(membership)) }
-    if let healing, healing.settings.node == host.name { tasks.append(HealingTask(healing, on: host.index)) }
+  /// Creates the background tasks of a host's new incarnation. Only a server is observed, although a client inherits
+  /// the settings of its servers.
+  func tasks(on host: ClusterHost) -> [any HostTask] {
+    let program = host.program
+    var tasks: [any HostTask] = []
+    if host.server != nil {
+      if let metrics = program.metrics { tasks.append(Scraper(metrics, host.observations)) }
+      tasks += ValueProbe.all(for: program.values, host.values) { [unowned host] in host.service == .ready }
+      if let port = program.controlPort { tasks.append(ControlEndpoint(port: port, control)) }
+    }
+    if let toxiproxy = program.toxiproxy, !program.isClient { tasks.append(Toxiproxy(toxiproxy, proxyChanges)) }
+    if program.exportsTraces { tasks.append(TraceReceiver(host.observations)) }
+    if let membership, membership.source.candidates.contains(host.index) {
+      tasks.append(MembershipProbe(membership))
+    }
+    if let healing, healing.settings.node == host.name { tasks.append(HealingTask(healing, on: host)) }
     return tasks
   }
 
@@ -124,24 +134,24 @@ final class ClusterLifecycle {
   /// The reasons why the run is inconclusive, one sentence each.
   var inconclusiveReasons: [String] {
     let isOver = stages.last?.nodes.allSatisfy { host($0).history.hasFinished } ?? false
-    return template?.inconclusiveReasons ?? (isOver ? ["all nodes had finished before the end of the run"] : [])
+    return isOver ? ["all nodes had finished before the end of the run"] : []
   }
 
   /// Marks a one-off job as completed and continues the cluster's startup. This must happen immediately, because
   /// the host's simulation step ends when the job exits.
-  func settle(_ job: MachineHost) {
+  func settle(_ job: ClusterHost) {
     settled.insert(job.index)
     advanceStartup(job)
   }
 
-  var allHosts: [MachineHost] { hosts.indices.map(host) }
-  private func host(_ index: Int) -> MachineHost { hosts[index].takeUnretainedValue() }
+  var allHosts: [ClusterHost] { hosts.indices.map(host) }
+  private func host(_ index: Int) -> ClusterHost { hosts[index].takeUnretainedValue() }
 
   /// Whether a program is running on any host that mounts the volume.
   func isInUse(_ volume: SharedVolume) -> Bool {
     hosts.indices.map(host).contains { host in
-      host.role != nil && host.disk?.shared.contains { $0 === volume } == true
-        && host.virtual?.processes.isEmpty == false
+      host.role != nil && host.context.disk?.shared.contains { $0 === volume } == true
+        && host.context.processes.machine?.processes.isEmpty == false
     }
   }
   private func present(in stage: Stage) -> [Int] { stage.nodes.filter { !absent.contains($0) } }
@@ -151,29 +161,31 @@ final class ClusterLifecycle {
 
   /// Advances the cluster's startup after the host `current` has taken a step. Any resulting events are reported to
   /// the simulation through that host's observer.
-  func advanceStartup(_ current: MachineHost) {
+  func advanceStartup(_ current: ClusterHost) {
     if !serving.contains(current.index), current.service == .ready { serving.insert(current.index) }
     guard !isReady, failure == nil else { return }
-    while stages.indices.contains(where: { advance(stage: $0, telling: current.observer) }) {}
+    while stages.indices.contains(where: { advance(stage: $0, telling: current.context.observer) }) {}
     for node in dependencies.keys.sorted() where awaited(by: node) == nil {
       guard stages.first(where: { $0.nodes.contains(node) })?.state != .waiting else { continue }
       dependencies[node] = nil
-      current.observer.notifications.append(.wakes(node))
+      current.context.observer.notifications.append(.wakes(node))
     }
     guard let whole = stages.last, whole.state == .done else { return }
     if !exchange(&isInitialized, with: true) {
-      current.observer.notifications += present(in: whole).map { .wakes($0) }
+      current.context.observer.notifications += present(in: whole).map { .wakes($0) }
     }
-    guard isServing(whole), template?.prepare() ?? true else { return }
+    guard isServing(whole) else { return }
     isReady = true
-    // Entry points and templates take the place of `setup`, and do not expect a power loss right afterward.
-    for node in whole.nodes.map(host) where node.image?.container != nil || template != nil { node.disk?.syncAll() }
-    current.note("the cluster is ready")
-    current.observer.notifications +=
+    // Entry points take the place of `setup`, and do not expect a power loss right afterward.
+    for node in whole.nodes.map(host) where node.context.processes.image?.container != nil {
+      node.context.disk?.syncAll()
+    }
+    current.context.log.note("the cluster is ready")
+    current.context.observer.notifications +=
       hosts.indices.dropFirst(whole.nodes.count).map { .wakes($0) } + [.clusterIsReady]
     // Wake the hosts so that they start scraping metrics and recording crash points.
-    current.observer.notifications += present(in: whole).map { .wakes($0) }
-    for index in hosts.indices { host(index).observer.awaitsCluster = false }
+    current.context.observer.notifications += present(in: whole).map { .wakes($0) }
+    for index in hosts.indices { host(index).context.observer.awaitsCluster = false }
   }
 
   /// Returns the first dependency that prevents `node` from starting.
@@ -199,11 +211,12 @@ final class ClusterLifecycle {
       stages[index].state = .done
       guard let command = stage.job, let first = nodes.first else { break }
       stages[index].state = .initializing
-      let task = CommandTask(RepeatingCommand(command, label: "init")) { [unowned self] host, error in
+      let task = CommandTask(RepeatingCommand(command, label: "init")) { [unowned self] error in
         stages[index].state = .done
-        failure = error.map { "the cluster did not become ready: on \(host.name), the init command \($0)" }
+        failure = error.map { "the cluster did not become ready: on \(host(first).name), the init command \($0)" }
+        return true
       }
-      host(first).add(task)
+      host(first).context.tasks.append(task)
       observer.notifications.append(.wakes(first))
     default: return false
     }
@@ -218,18 +231,11 @@ final class ClusterLifecycle {
     let nodes = present(in: stage).map(host)
     let start = "the cluster was not ready within \(Units.text(limit))"
     guard var node = stage.state == .initializing ? nodes.first : nodes.first(where: { $0.service != .ready })
-    else {
-      return start + (template.map { ": \($0.notReadyReason)" } ?? "")
-    }
+    else { return start }
     while let other = awaited(by: node.index) { node = host(other) }
     let state = node.service == .ready ? "the command had not finished" : "it was down"
     let reason = stage.state == .initializing ? "the init command was still running" : node.notReadyReason ?? state
-    let last = node.output.recent.last.map { "; its last line was “\($0.prefix(300))”" } ?? ""
+    let last = node.context.log.output.recent.last.map { "; its last line was “\($0.prefix(300))”" } ?? ""
     return "\(start): on \(node.name), \(reason)\(last)"
   }
-}
-
-extension MachineHost {
-  /// The last command error or the reason why the server is not ready, or nil if there is neither.
-  var notReadyReason: String? { lastError ?? (role as? ServerNode)?.notReadyReason(on: self)?.description }
 }

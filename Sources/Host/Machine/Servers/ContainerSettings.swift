@@ -1,5 +1,6 @@
 import FaultlineConfiguration
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineSystem
 
 /// A node's container image and the scenario's overrides of the image configuration.
@@ -61,17 +62,6 @@ extension String {
     guard hasPrefix("/"), case let path = relativePath(self, from: base) else { return self }
     return path.hasPrefix(".") ? path : "./" + path
   }
-}
-
-extension Format<String> {
-  static let image = Format(
-    read: { field throws(ScenarioError) in
-      let source = imageSource(
-        try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.location.directory)
-      if let path = imagePath(of: source) { try TrustBoundary.current.authorize(path, namedBy: field) }
-      return source
-    },
-    write: Tree.string, schema: ["type": "string"])
 }
 
 extension Format<[Volume]> {

@@ -1,7 +1,7 @@
 import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineNode
 import FaultlinePrimitives
+import FaultlineRuntime
 
 /// An operator action that applies only to the `server` program.
 typealias ServerAction = Action & ServerFault

@@ -2,6 +2,8 @@ import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineRuntime
+import FaultlineWorkloads
 
 /// An operator action, as configured in a scenario. Each kind uses only some of the properties.
 struct OperatorAction: Hashable, Sendable {

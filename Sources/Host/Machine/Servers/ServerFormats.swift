@@ -59,11 +59,6 @@ extension Format<[String: ServerSettings.Program.Condition]> {
 }
 
 extension Format<[String]> {
-  static func names(_ names: [String], _ expected: String) -> Format {
-    list(expected) { field throws(ScenarioError) in try field.word(of: names) }
-      .checked { _, field throws(ScenarioError) in _ = try field.oneOrMore(expected) }
-  }
-
   static let mounts = list("absolute paths") { field throws(ScenarioError) in
     let expected =
       "an absolute path outside of /usr, /opt, /etc, /tmp, /data and the other directories that every host has"

@@ -1,9 +1,12 @@
+import FaultlineClients
 import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineNode
+import FaultlineObservation
 import FaultlineProcesses
-import FaultlineSockets
+import FaultlineRuntime
 import FaultlineSystem
+import FaultlineTestControl
 import FaultlineWorkloads
 
 extension ServerSettings {
@@ -42,10 +45,6 @@ extension ServerSettings {
         "Host paths outside `directory` that may be used as volumes or read by a Compose project."
       )
       .written { !$0.allowedVolumes.isEmpty }.otherwise("none")
-      Key("templates", \.templateDirectory, .text, "The path to the test template directory on the nodes.")
-        .otherwise("from the images").page("how-to/existing-tests.md#test-templates")
-      Key("template", \.template, .text, "The test template to run, or `none` to disable templates.").otherwise(
-        "chosen by the seed")
       Key(
         "notes", \.notes, .list("sentences"), "Warnings to print before a run, for example about Compose file keys."
       )
@@ -55,6 +54,7 @@ extension ServerSettings {
         "Whether `/etc/hosts` omits the nodes, so that every lookup reaches the name server. This is always so with "
           + "the faults `dns` and `new_address`, in test suites, and in hunts of services."
       ).written { $0.usesNameServer }
+      Program.cpusKey.within(\.program)
       Key("limits", \.limits, MachineLimits.keys.format, MachineLimits.keys.explanation)
         .written { $0.limits != MachineLimits() }.listing(MachineLimits.keys)
       Program.clientKey(nodes).within(\.program)
@@ -91,6 +91,7 @@ extension ServerSettings.Program {
       Key(
         "depends_on", \.dependencies, .conditions(nodes),
         "The nodes that must be `started`, `ready` or `finished` before this node starts.")
+      cpusKey
       Key("hostname", \.hostname, .hostname, "The machine's hostname, if it differs from the node name.")
       Key(
         "aliases", \.aliases, .list("names", Format<String>.hostname.read),
@@ -116,10 +117,18 @@ extension ServerSettings.Program {
     }
   }
 
+  /// A variant cannot set this key, because a node keeps its machine.
+  fileprivate static var cpusKey: Key<Self> {
+    Key(
+      "cpus", \.declaredCPUs, .integer(1...MachineImage.maxCPUs),
+      "The number of CPUs that programs see. Threads still run one at a time."
+    ).otherwise("1, or chosen by the seed with `threads: random`")
+  }
+
   fileprivate static func clientKey(_ nodes: [String]) -> Key<Self> {
-    let keys = ServerSettings.Client.keys(nodes)
+    let keys = ClientSettings.keys(nodes)
     return Key("client", \.client, keys.format, keys.explanation)
-      .written { $0.client != ServerSettings.Client() }.listing(keys).page("how-to/servers.md#clients")
+      .written { $0.client != ClientSettings() }.listing(keys).page("how-to/servers.md#clients")
   }
 
   /// Returns the scenario keys that a variant can override.
@@ -189,7 +198,9 @@ extension ServerSettings.Program {
           + "matched against a crash description, such as `helper died of SIGABRT`, or the first line of a report, "
           + "such as `WARNING: DATA RACE`."
       ).otherwise("none").written { !$0.allowedCrashes.isEmpty }
-      Key("metrics", \.metrics, Metrics.keys.format, Metrics.keys.explanation).listing(Metrics.keys).otherwise(
+      Key("metrics", \.metrics, MetricsEndpoint.keys.format, MetricsEndpoint.keys.explanation).listing(
+        MetricsEndpoint.keys
+      ).otherwise(
         "none"
       )
       .page("how-to/server-telemetry.md#metrics")
@@ -239,22 +250,14 @@ extension TCPSettings {
 
 extension ServerSettings.Program.Leadership {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
-    Section("How faults identify the `leader`: from server output, or by running a command.", Self()) {
+    Section("Defines the value `role` from output lines, so that faults can select the `leader`.", Self()) {
       Key(
         "from", \.from, placeholders.pattern,
-        "A regular expression for the line that a server logs when it becomes the leader. "
-          + "If `command` is set, the expression is matched against that command's output instead."
-      ).otherwise("required without `command`")
+        "A regular expression for the line that a server logs when it becomes the leader."
+      ).required
       Key(
         "until", \.until, placeholders.pattern,
         "A regular expression for the line that a server writes when it loses leadership.")
-      Key(
-        "command", \.command, placeholders.command,
-        "A command that detects the leader. It runs on each node every 500ms, and must succeed only on the leader.")
-    } check: { leader, fields throws(ScenarioError) in
-      if leader.command == nil { _ = try fields.required("from") }
-      guard leader.command != nil, let until = fields.optional("until") else { return }
-      throw until.keyError("`until` cannot be used with `command`; remove this key")
     }
   }
 }
@@ -291,107 +294,6 @@ extension ServerSettings.Program.Health {
       Key("command", \.command, placeholders.command, "The health check command, which runs on the node.").required
       Key("every", \.interval, .positiveDuration, "The interval between health checks.")
       Key("timeout", \.timeout, .positiveDuration, "The timeout of one health check.")
-    }
-  }
-}
-
-extension ServerSettings.Program.Metrics {
-  fileprivate static let keys = Section(
-    "The endpoint that exposes the server's metrics in the Prometheus text format.", Self()
-  ) {
-    Key("port", \.port, .integer(1...65_535), "The port of the metrics endpoint.").required
-    Key("path", \.path, .text, "The URL path of the metrics endpoint.")
-    Key("every", \.interval, .duration(.milliseconds(10) ... .seconds(86_400)), "The metrics scrape interval.")
-    Key("job", \.job, .text, "The `job` label of the scraped series.").otherwise("the name of the role")
-  } check: { metrics, fields throws(ScenarioError) in
-    guard !metrics.path.hasPrefix("/") || metrics.path.contains(where: \.isWhitespace) else { return }
-    throw try fields.required("path").mismatch(expected: "a path such as /metrics")
-  }
-}
-
-extension ServerSettings.Client {
-  fileprivate static func keys(_ nodes: [String]) -> Section<Self> {
-    Section("The client program or commands that perform the `workload`.", Self()) {
-      Key(
-        "servers", \.servers,
-        .names(nodes + Hosts.roles(of: nodes).filter { !nodes.contains($0) }, "names of nodes"),
-        "The nodes or roles that clients send requests to."
-      ).otherwise("all nodes, or the nodes of the client's role")
-      Key("builtin", \.builtIn, .word, "The built-in client to use, such as `etcd`, `postgres` or `redis`.")
-        .page("how-to/clients.md")
-      Key("image", \.image, .image, "The container image of the clients.").otherwise(
-        "the server image, or none with `builtin`")
-      Key("options", \.options, .texts, "The client program's options, such as `{isolation: read committed}`.")
-        .otherwise(
-          "none"
-        )
-        .written { !$0.options.isEmpty }
-      OperationCommand.purposes.map { kind, what in
-        let keys = OperationCommand.keys(kind, what, nodes)
-        let key = Key<Self>("\(kind.name)", \.operations[kind], keys.format, keys.explanation).otherwise("none")
-        // Document the keys common to all operations only once.
-        return kind == .get ? key.listing(keys) : key
-      }
-      Key(
-        "command", \.command, Placeholders(nodes: nodes).command,
-        "A long-running client program that reads operations and writes their outcomes as JSON lines. "
-          + "With the workload `own`, it chooses its operations and writes their history."
-      ).page("how-to/clients.md")
-      Key(
-        "keep", \.isKept, .flag,
-        "Whether the program of `command` and its client objects are kept after errors and timeouts. Set this to "
-          + "test whether a client library recovers."
-      ).written { $0.isKept }
-      let suite = SuiteSettings.keys(nodes)
-      Key("suite", \.suite, suite.format, suite.explanation).listing(suite).otherwise("none")
-        .page("how-to/fault-tests.md")
-    } check: { client, fields throws(ScenarioError) in
-      if client.isKept, client.command == nil {
-        throw try fields.required("keep").keyError("this key requires `command`")
-      }
-      if client.builtIn != nil,
-        let other = (["command"] + OperationCommand.functions.map { "\($0.name)" }).compactMap(fields.optional)
-          .first
-      {
-        throw other.keyError("a built-in client needs no command; remove either this key or `builtin`")
-      }
-      guard let builtIn = client.builtIn, let options = fields.optional("options") else { return }
-      for name in client.options.keys.sorted() {
-        let field = options.inner(name) ?? options
-        guard builtIn.options.contains(name) else {
-          throw field.keyError("the client has no such option; expected \(alternatives(builtIn.options))")
-        }
-        try builtIn.check(name, field)
-      }
-    }
-  }
-}
-
-extension OperationCommand {
-  fileprivate static func keys(_ kind: Function, _ what: String, _ nodes: [String]) -> Section<Self> {
-    let arguments = ["key", "value", "expected"].filter { what.contains("${\($0)}") }
-    return Section("The command that \(what).", Self()) {
-      Key(
-        "command", \.command,
-        Placeholders(nodes: nodes, extraNames: ["server"] + arguments + ["traceparent"]).command,
-        "The command that performs the operation."
-      ).required
-      Key(
-        "ok", \.ok, .pattern,
-        "A regular expression that standard output must match on success, in addition to exit code 0. Its first group captures the value that was read."
-      )
-      Key(
-        "fail", \.fail, .pattern, "A regular expression. If the output matches it, the operation had no effect.")
-      if kind == .get {
-        Key<Self>(
-          "absent", \.miss, .pattern,
-          "A regular expression for output indicating that the key is absent. Empty output also counts as absent.")
-      }
-      if kind == .cas {
-        Key<Self>(
-          "mismatch", \.miss, .pattern, "A regular expression for output indicating that the comparison failed."
-        ).required
-      }
     }
   }
 }

@@ -1,7 +1,10 @@
+import FaultlineClients
 import FaultlineConfiguration
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineScenarioLanguage
 import FaultlineSystem
+import FaultlineTestControl
 
 /// Builds the file systems of the simulated machines and checks their requirements on the host.
 extension ServerSettings {
@@ -26,10 +29,14 @@ extension ServerSettings {
     let scenario = scenarioMounts(for: program)
     let tools = suite == nil ? [:] : SuiteSettings.tools
     guard let source = program.container.source else {
-      let own =
-        mounts.map { MachineImage.Mount($0, at: $0) } + (MachineImage.mounts(showing: suite?.mounts ?? []) ?? [])
+      let paths = suite?.mounts ?? []
+      // A project such as /usr/src/app is visible anyway, but needs a mount of its own to be writable.
+      let installed = paths.filter { $0 == suite?.directory && MachineImage.mounts(showing: [$0]) == [] }
+      var own = (mounts + installed).map { MachineImage.Mount($0, at: $0) }
+      own += (MachineImage.mounts(showing: paths) ?? []) + projectMounts(for: program, besides: mounts + paths)
       var machine = MachineImage(name: name, hosts: hosts, mounts: scenario + own, privileges: privileges)
       machine.tools = tools
+      if suite != nil { machine.allowChanges() }
       return machine
     }
     var options = ContainerFiles.LayoutOptions(try ContainerImage.at(source))
@@ -50,6 +57,7 @@ extension ServerSettings {
     options.workingDirectory = program.container.directory ?? options.image.directory
     var machine = MachineImage(name: name, hosts: hosts, mounts: scenario, privileges: privileges)
     machine.tools = tools
+    if suite != nil { machine.allowChanges() }
     machine.container = try ContainerFiles.of(options)
     return machine
   }
@@ -68,6 +76,27 @@ extension ServerSettings {
     let hasImage = program.container.source != nil
     if privileges != nil, hasImage, !program.isClient { return [] }
     return [MachineImage.Mount(directory, at: "/scenario", hidesCredentials: hasImage || privileges != nil)]
+  }
+
+  /// Returns the mounts that show the project at its host path, which the scripts of a virtual environment name. A
+  /// trusted scenario also gets the installations behind the project's programs.
+  private func projectMounts(for program: Program, besides shown: [String]) -> [MachineImage.Mount] {
+    let commands = program.commands().map(\.command) + [program.setup, program.client.command].compactMap(\.self)
+    let words = commands.flatMap { $0.line.split(whereSeparator: \.isWhitespace) }
+    let programs = (words + ["/scenario/.venv/bin/python"]).filter { $0.hasPrefix("/scenario/") }
+      .map { directory + $0.dropFirst("/scenario".count) }.filter(CommandResolver.isProgram)
+    let installations = privileges == nil ? programs.flatMap(Installation.directories) : []
+    return Set([directory] + installations.filter { !$0.isWithin(directory) }).sorted().filter { path in
+      // Servers expect their working directory to be empty.
+      !(shown + [MachineImage.workingDirectory]).contains(where: path.isWithin)
+        && MachineImage.mounts(showing: [path])?.isEmpty == false
+    }.map { MachineImage.Mount($0, at: $0, hidesCredentials: privileges != nil) }
+  }
+
+  /// Whether the scenario is only a test suite. Its single node then runs nothing.
+  var isSuiteAlone: Bool {
+    nodes.count == 1 && program.client.suite != nil && program(of: 0).command == nil
+      && program(of: 0).container.source == nil
   }
 
   func checkContainers(_ cluster: Field) throws(ScenarioError) {
@@ -135,7 +164,7 @@ extension ServerSettings {
       return "\(path) does not exist and cannot be mounted"
     }
     // Check only client scripts given as literal arguments, because a server might create its script at run time.
-    let scripts = clients.compactMap { $0.client.command?.arguments.dropFirst().first }.filter {
+    let scripts = clients.compactMap { $0.program.client.command?.arguments.dropFirst().first }.filter {
       $0.hasPrefix("/scenario/")
     }
     for path in scripts.map({ directory + $0.dropFirst("/scenario".count) }) {
@@ -144,7 +173,6 @@ extension ServerSettings {
     }
     do {
       for program in allPrograms { _ = try machine(for: program) }
-      _ = try templates()
     } catch {
       return "\(error)"
     }
@@ -154,42 +182,34 @@ extension ServerSettings {
     return missingProgram
   }
 
-  /// Explains that a program is a symlink to a file that machines cannot see, as the Python of a virtual environment is.
-  private func hiddenTarget(of name: String) -> String? {
-    guard privileges == nil, name.hasPrefix("/scenario/"),
-      case let path = directory + name.dropFirst("/scenario".count),
-      CommandResolver.exists(path), let target = resolvedPath(path)
-    else { return nil }
-    let visible = (CommandResolver.software + mounts + [directory]).compactMap { resolvedPath($0) }
-    guard !visible.contains(where: target.isWithin) else { return nil }
-    let parent = target.parentPath
-    let installation = parent.hasSuffix("/bin") ? parent.parentPath : parent
-    return
-      "\(name) is a symlink to \(target), which machines cannot see; add `mounts: [\(installation)]` to cluster.server"
-  }
-
   private var missingProgram: String? {
     var commands: [(command: ServerCommand?, program: Program)] = []
     for program in nodes.indices.map(program(of:)) + variants.flatMap(\.programs) {
       let checks = [
-        program.readiness?.command, program.readiness?.afterInit, program.leader?.command, program.health?.command,
+        program.readiness?.command, program.readiness?.afterInit, program.health?.command,
       ]
       commands += ([program.setup] + program.commands().map(\.command) + checks).map { ($0, program) }
     }
-    for setup in clients {
-      let operations = OperationCommand.functions.map { setup.client.operations[$0]?.command }
-      commands += ([setup.client.command, setup.client.builtIn?.command] + operations).map { ($0, setup.program) }
+    for (program, _) in clients {
+      let operations = OperationCommand.functions.map { program.client.operations[$0]?.command }
+      // A relative path starts in the suite's own directory.
+      let suite = (program.client.suite?.command).flatMap { $0.arguments[0].hasPrefix("/") ? $0 : nil }
+      commands += ([program.client.command, program.client.builtIn?.command, suite] + operations).map {
+        ($0, program)
+      }
     }
     for (command, program) in commands {
       let path = secrets.revealed(in: program.effectiveEnvironment["PATH"] ?? "")
       let arguments = command?.mapStrings { $0.replacingLists { _ in "list" } }.arguments
-      if let name = arguments?[0], program.container.source == nil, let reason = hiddenTarget(of: name) {
-        return reason
-      }
-      guard let name = arguments?[0], !name.contains("${"), let image = try? machine(for: program),
-        image.program(name, searching: path) == nil
-      else {
-        continue
+      guard let name = arguments?[0], !name.contains("${"), let image = try? machine(for: program) else { continue }
+      if let found = image.program(name, searching: path) {
+        guard program.container.source == nil, let file = image.hostPath(of: found),
+          let interpreter = Installation.interpreter(of: file),
+          !interpreter.isWithin(MachineImage.workingDirectory),
+          image.program(interpreter, searching: "") == nil
+        else { continue }
+        return
+          "\(name) needs the interpreter \(quoted(interpreter, limit: 200)), which is missing or hidden from nodes"
       }
       if let source = program.container.source {
         // Another node may write the program to a volume.
@@ -228,5 +248,12 @@ extension ServerSettings: IncompletelySupported {
       }
     }
     return Set(declared + unshared).sorted()
+  }
+}
+
+extension ServerSettings: InputDeclaring {
+  package var declaredInputs: [DeclaredInputs] {
+    // Machines that cannot be created are reported before the run starts.
+    Set(allPrograms.compactMap { try? machine(for: $0).container }).map(DeclaredInputs.init)
   }
 }

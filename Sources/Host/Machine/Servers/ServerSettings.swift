@@ -1,12 +1,16 @@
+import FaultlineClients
 import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineIncidents
 import FaultlineNode
+import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineScenarios
 import FaultlineSockets
 import FaultlineSystem
+import FaultlineTestControl
 import FaultlineWorkloads
 
 /// The settings of the `server` program. `ServerKeys.swift` documents each setting.
@@ -31,9 +35,6 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   var allowedVolumes: [String] = []
   package var privileges: Privileges?
   package var secrets = Secrets()
-  var templateDirectory: String?
-  /// The name of the test template to run, `none` for no template, or nil to choose one from the seed.
-  var template: String?
   package internal(set) var notes: [String] = []
   var limits = MachineLimits()
   /// Whether names resolve only through the name server, even if no fault requires that.
@@ -45,7 +46,15 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   package internal(set) var variantNames: [String] = []
   var variants: [Variant] = []
 
-  func program(of node: Int) -> Program { overrides[node] ?? program }
+  func program(of node: Int) -> Program { trusting(overrides[node] ?? program) }
+
+  /// An untrusted project must not replace the programs that the user's commands name.
+  private func trusting(_ original: Program) -> Program {
+    var program = original
+    program.usesVirtualEnvironment = privileges == nil
+    return program
+  }
+
   func members(of role: String) -> [Int] { nodes.indices.filter { Hosts.role(of: nodes[$0]) == role } }
 
   /// The node whose network each sidecar shares, keyed by node index.
@@ -61,16 +70,19 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   }
 
   /// The cluster-wide and per-role client configurations, which are assigned to client machines round-robin.
-  var clients: [ClientSetup] {
-    func setup(_ program: Program, _ fallback: [Int]) -> ClientSetup {
+  var clients: [(program: Program, setup: ClientSetup)] {
+    func setup(_ program: Program, _ fallback: [Int]) -> (Program, ClientSetup) {
       let named = program.client.servers?.flatMap { name in
         nodes.firstIndex(of: name).map { [$0] } ?? members(of: name)
       }
-      return ClientSetup(program: program.clientProgram, servers: named ?? fallback)
+      var client = trusting(program).clientProgram
+      // Without servers and faults, only the schedule can make a test fail.
+      client.isContended = isSuiteAlone && client.shufflesThreads
+      return (client, ClientSetup(program.client, servers: named ?? fallback))
     }
     guard program.client.suite == nil else { return [setup(program, candidates)] }
     let ofRoles = Hosts.roles(of: nodes).map(members(of:)).filter { program(of: $0[0]).client != program.client }
-    let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, candidates)] : []
+    let ofCluster = ofRoles.isEmpty || program.client != ClientSettings() ? [setup(program, candidates)] : []
     return ofCluster + ofRoles.map { setup(program(of: $0[0]), $0) }
   }
 }
@@ -82,12 +94,12 @@ extension ServerSettings: ProcessSettings {
       .init("leader", tag: "leader"), .init("follower", tag: "follower"),
       .init("followers", tag: "follower", selectsAll: true),
     ],
-    faults: actions + networkFaults + [Burst.self],
+    faults: actions + NetworkFaults.all + [Burst.self],
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       choosesOperations: true), measures: [.automaticRestarts])
   package func finalReads(of workload: any Workload) -> FinalReads {
-    let clients = clients.map(\.client)
+    let clients = clients.map(\.setup.client)
     let canRead = clients.allSatisfy { client in
       client.isLongRunning || workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
     }
@@ -95,7 +107,7 @@ extension ServerSettings: ProcessSettings {
   }
 
   package var findsLeader: Bool {
-    nodes.indices.map(program(of:)).contains { $0.leader != nil || $0.values[ValueName.role] != nil }
+    nodes.indices.map(program(of:)).contains { $0.findsLeader }
   }
   package var hasHealthChecks: Bool {
     let programs = nodes.indices.map(program(of:))
@@ -103,8 +115,6 @@ extension ServerSettings: ProcessSettings {
     return programs.contains { $0.declaredHealth != nil } || programs.contains { $0.health != nil }
   }
   package var runsCommands: Bool { true }
-  package var isRealTime: Bool { false }
-  package var realTimeReason: String? { nil }
   /// The limit on the number of servers and, separately, of clients. It is low because each host runs real
   /// processes.
   private static let maxHosts = 250
@@ -233,9 +243,14 @@ extension ServerSettings: ProcessSettings {
         "there is no `command` for \(nodes[node]); it is required")
     }
     for program in nodes.indices.map(program(of:)) where program.metrics == nil {
-      guard let name = program.values.filter({ $0.value.metric != nil }).keys.min() else { continue }
+      guard let name = program.values.filter({ $0.value.metric != nil && $0.value.request == nil }).keys.min()
+      else { continue }
       throw (cluster.inner(Self.section)?.inner("values")?.inner(name) ?? cluster).error(
         "the value '\(name)' comes from a metric; add `metrics` with the port of the endpoint")
+    }
+    if nodes.indices.map(program(of:)).contains(where: { $0.leader != nil && $0.values[ValueName.role] != nil }) {
+      throw (cluster.inner(Self.section)?.inner("leader") ?? cluster).error(
+        "`leader` defines the value 'role' too; remove one of them")
     }
     try checkContainers(cluster)
     if let section = cluster.inner(Self.section) { try checkHealing(section) }
@@ -245,10 +260,29 @@ extension ServerSettings: ProcessSettings {
       throw (field.inner("clients") ?? field).error(
         "there are \(clients.count) kinds of clients; set `clients` to at least \(clients.count)")
     }
-    for setup in clients { try Self.check(setup.client, plan, field) }
+    if let workload = plan.operations.base as? HTTPRequests { return try check(workload, field) }
+    for (_, setup) in clients { try Self.check(setup.client, plan, field) }
   }
 
-  private static func check(_ client: Client, _ plan: Scenario.WorkloadPlan, _ field: Field) throws(ScenarioError) {
+  private func check(_ workload: HTTPRequests, _ field: Field) throws(ScenarioError) {
+    guard clients.allSatisfy({ $0.setup.client == ClientSettings() }) else {
+      throw (field.inner("type") ?? field).error("this workload has its own client; remove the section `client`")
+    }
+    guard !workload.requests.isEmpty else {
+      throw field.error("there are no `requests`; expected at least one, such as GET http://\(nodes[0]):8000/")
+    }
+    for text in workload.requests.map(\.line) + workload.headers.values.sorted() {
+      try Placeholders(nodes: nodes, extraNames: ["id"]).check(text, field)
+    }
+    let hosts = (nodes + Hosts.roles(of: nodes) + nodes.indices.flatMap { program(of: $0).otherNames }).distinct
+    guard let host = workload.requests.map(\.host).first(where: { !hosts.contains($0) }) else { return }
+    throw (field.inner("requests") ?? field).error(
+      "found the host \(quoted(host)); expected \(alternatives(hosts))")
+  }
+
+  private static func check(_ client: ClientSettings, _ plan: Scenario.WorkloadPlan, _ field: Field)
+    throws(ScenarioError)
+  {
     guard plan.isSuite == (client.suite != nil) else {
       throw (field.inner("type") ?? field).error(
         "the workload `suite` and the key cluster.server.client.suite require each other")
@@ -293,6 +327,9 @@ extension ServerSettings: ProcessSettings {
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<
     MachineProgram
   > {
+    if let settings = awaitingPorts(of: scenario.workload?.operations.base as? HTTPRequests) {
+      return settings.plan(scenario, seed: seed, telemetry)
+    }
     let cluster = MachineCluster(
       names: scenario.processNames, nodes: nodes.count, fixed: overrides.compactMapValues(\.address))
     cluster.networkOwners = networkOwners
@@ -300,26 +337,34 @@ extension ServerSettings: ProcessSettings {
       let others = overrides[index]?.otherNames ?? []
       return ([name] + Set(others).subtracting([name]).sorted()).map { (name: $0, ip: cluster.ip(of: index)) }
     }
-    let template = TemplateRun((try? templates()) ?? [], in: scenario, seed: seed)
     let configuration = HostConfiguration(
       scenario, cluster, telemetry, connectsHosts: true, limits: limits, secrets: secrets)
-    let lifecycle = ClusterLifecycle(self, template: template)
+    let lifecycle = ClusterLifecycle(self)
     let listsHosts = !needsNameServer(in: scenario)
-    let hosts = cluster.names.enumerated().map { index, name in
-      let kind = MachineHost.Kind.isolated { program in
-        var image = try machine(
-          for: program, named: name, hosts: addresses.map { ($0.name, cluster.currentAddress(of: $0.ip)) })
-        image.runsTemplates = template != nil
-        image.listsHosts = listsHosts
-        return image
-      }
-      return MachineHost(index, kind, configuration, lifecycle)
+    let hosts = cluster.names.indices.map { ClusterHost($0, configuration, lifecycle) }
+    let machines = hosts.map { host in
+      MachineHost(
+        host,
+        .isolated { [name = host.name] program in
+          var image = try machine(
+            for: program, named: name, hosts: addresses.map { ($0.name, cluster.currentAddress(of: $0.ip)) })
+          image.cpus = program.cpus(seed: seed)
+          image.listsHosts = listsHosts
+          return image
+        })
     }
     lifecycle.register(hosts)
-    SharedNetwork.connect(hosts, owners: cluster.networkOwners)
+    SharedNetwork.connect(hosts.map(\.context.interface), owners: cluster.networkOwners)
     lifecycle.healing = healingRun(in: scenario)
-    lifecycle.suite = scenario.workload?.isSuite == true ? SuiteRun(scenario, self) : nil
-    for client in hosts.dropFirst(nodes.count) { client.network.publishedPorts = publishedPorts(in: cluster) }
+    if scenario.workload?.isSuite == true, let suite = program.client.suite {
+      let aliases = nodes.indices.map { program(of: $0).aliases }
+      lifecycle.suite = SuiteRun(
+        scenario, suite, aliases: aliases, isAlone: isSuiteAlone, recoveryLimit: readyWithin, lifecycle.proxyChanges
+      )
+    }
+    for client in hosts.dropFirst(nodes.count) {
+      client.context.network.publishedPorts = publishedPorts(in: cluster)
+    }
     let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
     // An operation's server is assigned before it is known which client sends it and which nodes are present by
     // then.
@@ -327,39 +372,67 @@ extension ServerSettings: ProcessSettings {
     let requests = scenario.workload.flatMap {
       $0.isGenerated ? arrivals(of: $0, namingServers: namesServers) : nil
     }
-    let routes = clients.enumerated().flatMap { $1.routes(from: nodes.count + $0) }
+    let sendsRequests = scenario.workload?.operations.base is HTTPRequests
+    let routes = clients.map(\.setup).enumerated().flatMap { number, setup in
+      let namesServer = setup.client.isLongRunning || setup.client.operations.values.contains(where: \.namesServer)
+      return (namesServer ? setup.servers.map(Int?.some) : [nil]).map {
+        Route(client: nodes.count + number, server: $0)
+      }
+    }
     let passesContext = nodes.indices.contains { program(of: $0).exportsTraces }
-    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
+    var plan = scenario.plan(seed: seed, hosts: machines, variants: variants, requests, routes: routes, telemetry) {
       [clients] index, variant in
-      if index < nodes.count, !hasServer(index) { return IdleRole(program(of: index)) }
+      if index < nodes.count, !hasServer(index) { return .idle(program(of: index)) }
       guard index >= nodes.count else {
-        var own = variant?.programs[index] ?? program(of: index)
+        var own = trusting(variant?.programs[index] ?? program(of: index))
         // Sysctls belong to the network.
         if let owner = cluster.networkOwners[index] { own.tcp = program(of: owner).tcp }
-        return ServerNode(own)
+        for name in healing?.valueNames ?? [] { own.values[name] = nil }
+        return .server(ServerNode(own, of: hosts[index]))
       }
       // Clients start when the cluster is ready.
       guard let workload = scenario.delayed(by: (hosts[index].history.firstStart ?? .zero) - .zero).workload else {
         preconditionFailure("a scenario with clients must have a workload")
       }
-      var setup = clients[(index - nodes.count) % clients.count]
-      if let suite = hosts[index].lifecycle.suite, let settings = setup.client.suite {
-        return SuiteClient(setup.program, settings, suite)
-      }
+      var (program, setup) = clients[(index - nodes.count) % clients.count]
       setup.number = (index - nodes.count) / clients.count
       setup.choosesServers = !namesServers
       setup.passesContext = passesContext
       setup.hosts = addresses
       setup.usesNameServer = !listsHosts
-      guard workload.isGenerated else {
-        return ReportingClient(setup, workload, stopsEarly: !scenario.continuesWorkload)
+      if sendsRequests { setup.client.builtIn = .http }
+      let host = hosts[index]
+      if let suite = host.lifecycle.suite, let settings = setup.client.suite {
+        return .client(SuiteClient(settings, suite), program)
       }
-      return setup.client.isLongRunning ? LineClient(setup, workload) : CommandClient(setup, workload)
+      guard workload.isGenerated else {
+        return .reportingClient(
+          ReportingClient(setup, workload, host.ledger, stopsEarly: !scenario.continuesWorkload), program)
+      }
+      return .client(
+        setup.client.isLongRunning ? WorkloadClient(setup, workload, host.ledger) : CommandClient(setup, workload),
+        program)
     }
     plan.startUp = lifecycle.startUp
     plan.absent = absent
     plan.faults = plan.faults.map { $0.redirected(toOwners: cluster.networkOwners) }
     return plan
+  }
+
+  /// Returns the settings in which a node that gets requests is ready once it listens, unless it has a check of its
+  /// own. Returns nil if that changes nothing.
+  private func awaitingPorts(of workload: HTTPRequests?) -> ServerSettings? {
+    var settings = self
+    for (node, name) in nodes.enumerated() {
+      var own = program(of: node)
+      let names = [name] + [Hosts.role(of: name)].filter { !nodes.contains($0) } + own.otherNames
+      guard own.readiness == nil, own.health == nil,
+        let request = workload?.requests.first(where: { names.contains($0.host) })
+      else { continue }
+      own.readiness = Program.Readiness(port: request.port)
+      settings.overrides[node] = own
+    }
+    return settings == self ? nil : settings
   }
 
   /// Whether `/etc/hosts` would keep a fault from having an effect. A test may request any fault.
@@ -379,7 +452,7 @@ extension ServerSettings: ProcessSettings {
   /// The members are the initially present servers that clients use, and their peers that run the same command.
   package func group(nodes count: Int) -> GroupPlan {
     guard membership == nil else { return reportedGroup }
-    let commands = clients.flatMap(\.servers).map { program(of: $0).command }
+    let commands = clients.flatMap(\.setup.servers).map { program(of: $0).command }
     let servers = nodes.indices.filter { commands.contains(program(of: $0).command) }.map { NodeID(UInt32($0)) }
     var group = GroupPlan(members: servers.filter { !absent.contains($0) })
     group.spares = absent
@@ -389,12 +462,12 @@ extension ServerSettings: ProcessSettings {
   /// The names of the nodes that clients may send requests to.
   private var targetNodes: [String] {
     var seen: Set<Int> = []
-    return clients.flatMap(\.servers).filter { seen.insert($0).inserted }.map { nodes[$0] }
+    return clients.flatMap(\.setup.servers).filter { seen.insert($0).inserted }.map { nodes[$0] }
   }
 
   private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
     let servers = targetNodes
-    let client = clients[0].client
+    let client = clients[0].setup.client
     var arrivals = workload.arrivals(nodes: nodes.count) { $0 }
     let isStore = workload.operations.base is Register
     arrivals.source.adapt = { operation, number, choices in

@@ -1,7 +1,9 @@
 import FaultlineEngine
+import FaultlineObservation
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineScenarios
 import FaultlineStorage
 import FaultlineSystem
@@ -37,7 +39,7 @@ struct HostConfiguration {
     self.telemetry = telemetry
     triggers = WatchedTriggers(planned: scenario.faults.flatMap { [$0.trigger, $0.endTrigger] }.compactMap(\.self))
     ledger = ServiceLedger(scenario)
-    monitor = ValueMonitor(scenario)
+    monitor = ValueMonitor(scenario.nodeInvariants, isSingleNode: scenario.cluster.nodes.count == 1)
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = scenario.faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
     // A test may request any fault.

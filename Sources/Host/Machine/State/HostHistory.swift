@@ -18,8 +18,6 @@ package struct HostHistory {
   package private(set) var hasServed = false
   /// Whether the host's command completed its work.
   package private(set) var hasFinished = false
-  /// Whether the host's command reported that a test template can start.
-  package private(set) var hasAnnouncedSetup = false
 
   package init() {}
 
@@ -60,6 +58,4 @@ package struct HostHistory {
     precondition(!hasFinished, "a command that completed its work must not run again")
     hasFinished = true
   }
-
-  package mutating func recordSetupAnnouncement() { hasAnnouncedSetup = true }
 }

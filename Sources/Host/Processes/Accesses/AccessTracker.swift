@@ -76,7 +76,7 @@ final class AccessTracker {
       FileAccessLog.add(.listing(host, names: FileTree.names(in: host)))
     }
     if kind == VT_ACCESS_EXECUTE, depth < Self.maximumInterpreters, let target,
-      let interpreter = Self.interpreter(in: HostFile(root + target).prefix(Self.headerSize))
+      let interpreter = Self.interpreter(of: root + target)
     {
       track(kind, interpreter, depth: depth + 1)
     }
@@ -125,7 +125,7 @@ final class AccessTracker {
 
   private func log(_ host: String, isMounted: Bool, isAllowed: Bool) {
     let file = HostFile(host)
-    guard isAllowed else { return FileAccessLog.add(.denied(host, stamp: file.stamp)) }
+    guard isAllowed else { return FileAccessLog.add(.denied(host, stamp: file.writeStamp)) }
     if !file.exists, image?.container != nil {
       // Programs can look up arbitrarily many missing names in a volume, and one listing covers them all.
       let parent = host.parentPath
@@ -134,10 +134,10 @@ final class AccessTracker {
       FileAccessLog.add(.listing(parent, names: FileTree.names(in: parent)))
       return FileAccessLog.markResolved(lookup)
     }
-    FileAccessLog.add(.file(host, stamp: file.stamp))
+    FileAccessLog.add(.file(host, stamp: file.writeStamp))
     // The source of a mount can be a symlink, which the machine does not see.
     if isMounted, file.isSymlink, !host.isWithin("/etc"), let target = resolvedPath(host) {
-      FileAccessLog.add(.file(target, stamp: HostFile(target).stamp))
+      FileAccessLog.add(.file(target, stamp: HostFile(target).writeStamp))
     }
   }
 
@@ -169,7 +169,8 @@ final class AccessTracker {
   }
 
   /// The file that the kernel loads to execute a script or a dynamically linked program.
-  private static func interpreter(in header: [UInt8]) -> String? {
+  static func interpreter(of file: String) -> String? {
+    let header = HostFile(file).prefix(headerSize)
     let separators = Array(" \t\n\0".utf8)
     func word(at offset: Int) -> String {
       let bytes = header.dropFirst(offset).drop(while: separators.contains).prefix { !separators.contains($0) }

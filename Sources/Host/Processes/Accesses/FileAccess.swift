@@ -2,7 +2,7 @@ import Synchronization
 
 /// A host resource that a run depends on, with its state just before the run accessed it.
 package enum FileAccess: Hashable, Sendable, Codable {
-  /// A path that was looked up, whether or not it exists, with its `HostFile.stamp`.
+  /// A path that was looked up, whether or not it exists, with its `HostFile.writeStamp`.
   case file(String, stamp: UInt64)
   /// A path that a program looked up without having permission to access it.
   case denied(String, stamp: UInt64)
@@ -68,13 +68,12 @@ package struct DeclaredInputs {
   /// The paths within `trees` that are mounted rather than copied. Under these paths, only the files that programs
   /// access count as inputs.
   package var mounted: Set<String> = []
-  package var untracedCommands: Set<ProcessCommand> = []
   /// The names of the environment variables that programs inherit.
   package var variables: Set<String> = []
 
-  package init() {}
+  package init(variables: Set<String>) { self.variables = variables }
 
-  package mutating func add(_ container: ContainerFiles) {
+  package init(of container: ContainerFiles) {
     if let image = container.image { imageDigests.insert(image.digest) }
     trees.formUnion(container.volumes.values.filter(\.isHostPath).map(\.source))
     mounted.formUnion(container.entries.map(\.content))

@@ -9,6 +9,7 @@ package struct HostFile {
   /// every command.
   private static let maxHashedSize = 1 << 30
   private static let chunkSize = 1 << 18
+  private static let readAndExecuteBits: mode_t = 0o555
 
   private let path: String
   private let status: stat?
@@ -23,18 +24,33 @@ package struct HostFile {
   package var isDirectory: Bool { status?.isDirectory == true }
   package var isSymlink: Bool { status.map { $0.st_mode & S_IFMT } == S_IFLNK }
 
+  /// A hash of the metadata that writing or replacing the file changes, but a new hard link or `chmod` does not. Does
+  /// not cover the entries of a directory.
+  package var writeStamp: UInt64 {
+    guard let status else { return 0 }
+    guard status.isFile || isSymlink else { return UInt64(status.st_mode & S_IFMT) }
+    var digest = Digest()
+    digest.fold(UInt64(status.st_ino), UInt64(status.st_size))
+    digest.fold(UInt64(truncatingIfNeeded: status.st_mtim.tv_sec), UInt64(status.st_mtim.tv_nsec))
+    return digest.words.low
+  }
+
   /// A metadata hash that changes with every modification, even one that restores the size and modification time.
-  /// Does not cover the entries of a directory.
   package var stamp: UInt64 {
     guard let status else { return 0 }
-    guard status.isFile || isSymlink else { return UInt64(status.st_mode) }
     var digest = Digest()
-    digest.fold(UInt64(status.st_ino), UInt64(status.st_mode))
-    digest.fold(UInt64(status.st_size))
-    for time in [status.st_ctim, status.st_mtim] {
-      digest.fold(UInt64(truncatingIfNeeded: time.tv_sec), UInt64(time.tv_nsec))
+    digest.fold(writeStamp, UInt64(status.st_mode))
+    if status.isFile || isSymlink {
+      digest.fold(UInt64(truncatingIfNeeded: status.st_ctim.tv_sec), UInt64(status.st_ctim.tv_nsec))
     }
     return digest.words.low
+  }
+
+  /// Whether the file has the type and content of `old`, and has lost no permission to read or execute it.
+  package func isEquivalent(to old: HostFile, withFingerprint recorded: String) -> Bool {
+    guard let mode = status?.st_mode, let oldMode = old.status?.st_mode else { return false }
+    guard mode & S_IFMT == oldMode & S_IFMT, oldMode & ~mode & Self.readAndExecuteBits == 0 else { return false }
+    return fingerprint.drop { $0 != " " } == recorded.drop { $0 != " " }
   }
 
   /// The file's type, permissions and content hash. Copies of a file have the same fingerprint.

@@ -128,7 +128,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   }
 
   /// Returns the names of the entries that `directory` must contain to hold the volumes and other required paths.
-  func addedNames(in directory: String) -> [String] {
+  private func addedNames(in directory: String) -> [String] {
     let outer = directory.pathParts
     return requiredPaths.map(\.pathParts).filter { $0.dropLast() == outer[...] }.compactMap(\.last)
   }

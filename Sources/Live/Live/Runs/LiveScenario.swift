@@ -40,7 +40,7 @@ package struct LiveScenario: Sendable {
     let links = [network.base] + network.exceptions.map { $0.change.applied(to: network.base) }
     let hosts = original.processNames.count
     omit("datagrams or per-message drops and corruption", if: links.contains(where: \.needsMessages))
-    omit("start date", if: original.clockStart != .zero)
+    omit("start date", if: original.clockStart != nil)
     omit("clock errors", if: original.clocks.profiles(hosts).contains { $0 != .exact })
     omit(
       "disk failures",

@@ -1,10 +1,8 @@
 import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineIncidents
-import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
-import FaultlineTelemetry
 import FaultlineTimeline
 
 /// Evaluates the control loops of a mesh. Compares their reports with the faults that were actually injected, which no

@@ -3,7 +3,6 @@ import FaultlineControlLoop
 import FaultlineEngine
 import FaultlineHealing
 import FaultlineIncidents
-import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePolicies
 import FaultlinePrimitives
@@ -11,7 +10,6 @@ import FaultlineRaft
 import FaultlineRaftChecking
 import FaultlineRaftHosting
 import FaultlineScenarios
-import FaultlineTelemetry
 import FaultlineWorkloads
 
 /// The settings of the program `raft-kv`.

@@ -2,7 +2,6 @@ import FaultlineConfiguration
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
-import FaultlineTelemetry
 import FaultlineText
 import Foundation
 

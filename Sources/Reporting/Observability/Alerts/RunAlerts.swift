@@ -1,8 +1,6 @@
 import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineTelemetry
-import FaultlineText
 
 /// The alerts that fired during one run, attributed to the injected faults that caused them.
 package struct RunAlerts: Sendable {

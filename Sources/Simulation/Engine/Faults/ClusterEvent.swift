@@ -1,5 +1,4 @@
 import FaultlineNode
-import FaultlinePrimitives
 
 /// A change in the state of a cluster for which a fault can wait. It works with simulated and real programs.
 package enum ClusterEvent: String, CaseIterable, Codable, Sendable {

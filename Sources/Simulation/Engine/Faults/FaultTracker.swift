@@ -128,8 +128,8 @@ package struct ActiveFault: Hashable, Sendable {
   var targets: [Int: [NodeID]] = [:]
   var missedEvents: [MissedEvent] = []
   var interrupted: [InterruptedAction] = []
-  /// The time before which no new fault may begin.
-  var stoppedUntil = Instant.zero
+  /// Whether the run injects no more faults.
+  var isStopped = false
   private var nextNumber: UInt32 = 0
   /// The index of the last fault to which a link effect was attributed; -1 if there is none. Used by `EventTrace`.
   @usableFromInline var lastCredited: Int32 = -1

@@ -1,4 +1,3 @@
-import FaultlineNode
 import FaultlinePrimitives
 
 /// An action that failed after partially changing the cluster, for example after removing a member but before

@@ -67,7 +67,7 @@ extension Simulation {
 
   mutating func start(_ planned: FaultTracker.Waiting) {
     guard let fault = limited(planned) else { return }
-    guard now >= faults.stoppedUntil else { return skipEpisode(after: fault.fault) }
+    guard !faults.isStopped else { return skipEpisode(after: fault.fault) }
     if !inject(fault) { faults.waiting.append(fault) }
     queue.push(.faultEnds(fault.number), at: fault.until)
   }
@@ -168,16 +168,6 @@ extension Simulation {
     disarmEnd(of: number)
     observeRecovery()
     if ended.causes(.clocksChanged) { faults.endClockChange(by: ended.index) }
-  }
-
-  /// Ends the active faults and suppresses new ones for `length`. Operator actions continue, so that the cluster is
-  /// not left partially changed.
-  mutating func stopFaults(for length: Nanoseconds) {
-    faults.stoppedUntil = max(faults.stoppedUntil, now + length)
-    faults.dropWaiting { _ in true }
-    for fault in faults.active where !(fault.action.fault is any Action) {
-      queue.push(.faultEnds(fault.number), at: now)
-    }
   }
 
   /// Removes an active fault and records its end.

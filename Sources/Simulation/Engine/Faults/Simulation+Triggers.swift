@@ -184,8 +184,6 @@ extension Simulation {
         }
       case .wakes(let other): wake(other)
       case .clusterIsReady: finishStartUp()
-      case .stopsFaults(let length): stopFaults(for: length)
-      case .needsTime(let length): extend(by: length)
       }
     }
     continueActions()

@@ -1,6 +1,5 @@
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineStorage
 import FaultlineTelemetry
 
 /// A simulation that replays the recordings of real processes in chronological order, without an event queue,

@@ -1,5 +1,4 @@
 import FaultlineNode
-import FaultlineTelemetry
 
 /// The set of operations that a history may contain.
 package enum Vocabulary: Sendable {

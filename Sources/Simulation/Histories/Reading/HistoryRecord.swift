@@ -1,6 +1,5 @@
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineTelemetry
 
 /// A raw event from a history file or a run, before interpretation.
 struct HistoryRecord {

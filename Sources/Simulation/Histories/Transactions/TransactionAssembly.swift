@@ -1,6 +1,5 @@
 import FaultlineNode
 import FaultlinePrimitives
-import FaultlineTelemetry
 
 extension Transactions {
   /// Builds a transaction history from the `txn` operations of a run.

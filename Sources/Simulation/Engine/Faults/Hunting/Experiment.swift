@@ -1,4 +1,3 @@
-import FaultlineNode
 import FaultlinePrimitives
 
 /// The use of one node's TCP port by a node of another role, or by the clients, as seen in a run without faults.
@@ -17,6 +16,8 @@ package struct Dependency: Hashable, Codable, Sendable {
   package var usesName = false
   /// Whether nothing depends on the callee's address.
   package var canCalleeMove = false
+  /// Whether the requests are plain HTTP/1.
+  package var speaksHTTP = false
 
   package init(caller: String?, callee: String, port: UInt16) {
     self.caller = caller

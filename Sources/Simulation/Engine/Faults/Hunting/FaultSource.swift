@@ -1,4 +1,3 @@
-import FaultlineNode
 import FaultlinePrimitives
 
 /// The properties of a scenario that decide which faults a hunt may inject.

@@ -1,4 +1,3 @@
-import FaultlineNode
 import FaultlinePrimitives
 
 /// A kind of fault that hunts inject. Every kind in `FaultContext.kinds` or `ProgramDescription.faults` that conforms

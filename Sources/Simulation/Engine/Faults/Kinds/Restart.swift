@@ -1,5 +1,4 @@
 import FaultlineConfiguration
-import FaultlinePrimitives
 
 /// A fault that crashes processes and restarts them immediately.
 package struct Restart: Procedure {
