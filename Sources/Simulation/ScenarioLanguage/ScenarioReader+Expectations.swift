@@ -9,8 +9,10 @@ extension ScenarioReader {
   /// Returns the default expectations for a scenario that runs real programs and has no `expect` section: safety,
   /// and the strongest consistency model that the workload can check.
   package static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
-    let name =
-      workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
+    // Writes alone are always linearizable.
+    let isWriteOnly = workload is Register && Set(workload?.functions ?? []).isDisjoint(with: [.get, .cas])
+    let hasModel = workload?.model != nil && !isWriteOnly
+    let name = workload is RandomTransactions ? "strict_serializable" : hasModel ? "linearizable" : nil
     return [.safety] + ExpectationParameters.words.filter { $0.name == name }.map(\.expectation)
   }
 

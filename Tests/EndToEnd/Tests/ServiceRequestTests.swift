@@ -63,6 +63,16 @@ struct ServiceRequestTests {
     #expect(try result.status == 0 && workspace.log("refused").isEmpty, "\(result.text)")
   }
 
+  @Test("By default, a workload without reads is not checked for linearizability")
+  func writesOnly() throws {
+    let scenario = """
+      {faultline: 1, name: run, duration: 1s, workload: {type: register, mix: {put: 100%}, clients: 1, think: 300ms},
+        cluster: {nodes: 1, program: server, server: {command: sleep 999, client: {put: {command: 'true'}}}}}
+      """
+    let result = try Workspace("", files: ["own.yaml": scenario]).faultline("run", "own.yaml")
+    #expect(result.status == 0, "\(result.text)")
+  }
+
   @Test("A request that never succeeds is a mistake in the scenario")
   func neverServed() throws {
     let result = try workspace.run("workload.requests=['POST http://api/ read', 'POST http://api/ typo']")

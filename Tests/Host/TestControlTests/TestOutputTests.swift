@@ -25,8 +25,9 @@ struct TestOutputTests {
   @Test(
     "A missing file blames the command line only if no test has run",
     arguments: [
-      ("FileNotFoundError: No such file\nRan 2 tests in 0.1s", false), ("python3: No module named pytst", true),
-      ("ERROR: tset (unittest.loader._FailedTest.tset)\nRan 1 test in 0.0s", true),
+      ("FileNotFoundError: No such file\nRan 2 tests\nFAILED (errors=1)", false),
+      ("python3: No module named pytst", true),
+      ("ERROR: tset (unittest.loader._FailedTest.tset)\nRan 1 test\nFAILED (errors=1)", true),
     ])
   func usage(text: String, isMisused: Bool) {
     var output = TestOutput()

@@ -17,7 +17,7 @@ package struct TestOutput {
   private static let emptyRun = TextPattern(
     known: #"no tests to run|\[no test files\]|^test result: ok\. 0 |(?:Test run with|Executed|^Ran) 0 tests"#)
   private static let quietRun = TextPattern(
-    known: #"^test result: ok\. [1-9]|^ok\s+\S+\s+[\d.]+s$|Test run with [1-9]|^Ran [1-9]"#)
+    known: #"^test result: ok\. [1-9]|^ok\s+\S+\s+[\d.]+s$|Test run with [1-9]|^FAILED \("#)
   /// How programs reject their arguments, or report that a file or a module is missing.
   private static let usage = TextPattern(
     known:
