@@ -2,23 +2,26 @@
 """Prints the tables in results/bugs.md.
 
 `scenarios` checks that each bug's pattern matches the failure of its scenario, and that its control passes. `hunts`
-measures the CPU time that blind hunts need to find each bug. Both accept names of systems or bugs, and default to
-all of the chosen board. A bug that a hunt has found is confirmed if its control passes the hunt's finding.
+measures the CPU time that blind hunts and a plain random nemesis need to find each bug. Both accept names of systems
+or bugs, and default to all of the chosen board. A bug that a hunt has found is confirmed if its control passes the hunt's finding.
 """
 
 import argparse
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import math
 import os
 import pathlib
+import random
 import re
 import signal
 import sqlite3
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 from typing import NamedTuple
 
@@ -31,10 +34,23 @@ ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redi
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
 JEPSEN = "https://jepsen.io/analyses"
 CONTROL_SEEDS = 3
-MODES = ["guided", "independent"]
-# The mode `without-line` is a guided hunt that ignores the signal `line`.
-SIGNALS = ["call", "state", "line", "function", "progress", "remediation", "aim"]
-SIGNAL_MODES = [f"without-{signal}" for signal in SIGNALS]
+STAGES = ["survey", "random", "episodes", "mutation"]
+MODES = ["hunt", "nemesis", *(f"without-{stage}" for stage in STAGES)]
+# The nemesis suits a scenario of this duration, and its times grow with that of a longer one.
+NEMESIS_SECONDS = 8
+# Each entry has a fault, and the bounds of its duration in milliseconds.
+NEMESIS = [
+    ({"partition": {"isolate": "leader"}}, 100, 2000),
+    ({"partition": {"isolate": "random"}}, 100, 2000),
+    ({"partition": {"from": "random", "to": "others"}}, 100, 2000),
+    ({"pause": "random"}, 100, 2000),
+    ({"crash": "random"}, 1, 1000),
+    ({"power": "random"}, 1, 1000),
+    ({"power": "all"}, 1, 100),
+    ({"disk": {"nodes": "random", "sync": "100ms"}}, 100, 2000),
+    ({"link": {"from": "all", "to": "all", "latency": "1ms..200ms"}}, 100, 2000),
+]
+DATAGRAM_FAULTS = {"loss": "10%", "duplication": "10%", "reordering": "20%", "reorder_delay": "1ms..1s"}
 
 
 def version(directory):
@@ -259,6 +275,9 @@ CONSUL = System(
 )
 
 
+LIBRAFT = System("libraft-3", ("unseen/libraft-invariants", "sweep={}"), [Bug("any failure", "", "failed")])
+
+
 def catalog(directory):
     return YAML(typ="safe").load(INPUTS / directory / "bugs.yaml")
 
@@ -287,17 +306,18 @@ def window_systems():
     return [system(name) for name in ["file", "recovery", "line", "function", "guidance"]]
 
 
-def unseen_systems(key):
-    """Returns the held-out systems. `key` selects their scenarios with or without invariants."""
+def unseen_systems():
+    """Returns the systems that were once held out. A bug counts if written faults reach it in the hunt's scenario."""
 
     def bug(entry):
         patterns = [entry[key] for key in ["pattern", "invariant_pattern"] if key in entry]
         needs_review = "condition" in entry
         control = tuple(entry.get("control", ()))
-        return Bug(entry["name"], entry["report"], "|".join(patterns), control=control, needs_review=needs_review)
+        points = range(100) if entry["reproduced"] and "needs" not in entry else []
+        return Bug(entry["name"], entry["report"], "|".join(patterns), points, control, needs_review=needs_review)
 
     systems = catalog("unseen")["systems"]
-    return [System(each["name"], tuple(each[key]), [bug(entry) for entry in each["bugs"]]) for each in systems]
+    return [System(each["name"], tuple(each["hunt"]), [bug(entry) for entry in each["bugs"]]) for each in systems]
 
 
 BOARDS = {
@@ -306,8 +326,8 @@ BOARDS = {
     "autopilot": lambda: [CONSUL],
     "planted": planted_systems,
     "windows": window_systems,
-    "unseen": lambda: unseen_systems("invariants"),
-    "unseen-without-invariants": lambda: unseen_systems("hunt"),
+    "unseen": unseen_systems,
+    "libraft": lambda: [LIBRAFT],
 }
 
 
@@ -349,7 +369,7 @@ def scenario_row(bug):
 
 
 def cpu_seconds(process):
-    """Returns the CPU time of a hunt's main process, without its workers."""
+    """Returns the CPU time of a hunt's main process, with that of the workers that have ended."""
     fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
@@ -377,10 +397,8 @@ def hunt_directory(system, mode, seed):
 
 def hunt_command(system, mode, seed):
     options = [f"--seed={seed}", "--jobs=1", f"--out={hunt_directory(system, mode, seed)}"]
-    if mode == "independent":
-        options.append("--independent")
-    if mode in SIGNAL_MODES:
-        options.append(f"--set=hunt.ignore_signals=[{mode.removeprefix('without-')}]")
+    if mode != "hunt":
+        options.append(f"--stages={','.join(stage for stage in STAGES if mode != f'without-{stage}')}")
     return command("hunt", *system.hunt, *arguments.settings) + options
 
 
@@ -403,93 +421,187 @@ def confirmation(system, mode, bug, hunts):
     return "not confirmed"
 
 
-def hunt(system, mode, seed, seconds, bugs):
-    """Starts or resumes a hunt, until it finds `bugs` or runs out of time. Returns its CPU time and failures."""
-    out = hunt_directory(system, mode, seed)
-    out.mkdir(parents=True, exist_ok=True)
-    times, store = out / "times.json", out / "results.sqlite"
-    state = json.loads(times.read_text()) if times.exists() else {"seconds": 0, "runs": 0, "failures": []}
+def setting(system, *keys, default=None):
+    """Returns a value of a system's scenario, or of one that it extends."""
+    for document in scenarios.documents(INPUTS / f"{system.hunt[0]}.yaml"):
+        value = document.get(".".join(keys), document.get(keys[0]))
+        for key in [] if ".".join(keys) in document else keys[1:]:
+            value = (value or {}).get(key)
+        if value is not None:
+            return value
+    return default
 
-    def is_over():
-        return state["seconds"] >= seconds or all(first(bug, state) < math.inf for bug in bugs)
 
-    if is_over():
-        return state
-    seconds_in_runs = state["seconds"]
+def sweep_points(system):
+    """Returns the values of the varied keys at each sweep point."""
+    points = [{}]
+    for keys, rows in ({} if "sweep={}" in system.hunt else setting(system, "sweep", "vary", default={})).items():
+        values = [dict(zip(keys.split("+"), row if "+" in keys else [row])) for row in rows]
+        points = [point | each for point in points for each in values]
+    return points
+
+
+def nemesis_settings(system, point):
+    """Returns the settings that add a random nemesis, with the actions of the hunt, to a sweep point."""
+    duration = setting(system, "duration")
+    seconds = float(duration.removesuffix("ms")) / 1000 if duration.endswith("ms") else float(duration[:-1])
+    scale = seconds / NEMESIS_SECONDS
+
+    def times(*milliseconds):
+        return [f"{max(1, round(each * scale))}ms" for each in milliseconds]
+
+    branches = [{**fault, "for": "..".join(times(least, most))} for fault, least, most in NEMESIS]
+    if setting(system, "network", "transport") == "datagram":
+        branches[-1]["link"] = {"from": "all", "to": "all", **DATAGRAM_FAULTS}
+    if point.get("cluster.nodes", setting(system, "cluster", "nodes")) == 1:
+        branches[:3] = [branches[2] | {"partition": {"from": "random", "to": "clients"}}]
+    excluded = point.get("hunt", {}).get("without", setting(system, "hunt", "without", default=[]))
+    has_leader = setting(system, "cluster", "server", "leader") or "consensus" in str(setting(system, "expect"))
+    branches = [
+        each for each in branches if not each.keys() & excluded and (has_leader or "leader" not in str(each))
+    ]
+    faults = [{"every": "..".join(times(100, 1000)), "between": times(1000, 28_000), "one_of": branches}]
+    if actions := point.get("hunt", {}).get("actions", setting(system, "hunt", "actions")):
+        timed = [{"for": times(2000)[0], **action} for action in actions]
+        faults.append({"every": "..".join(times(500, 3000)), "between": times(1000, 26_000), "one_of": timed})
+    values = {"faults": faults, "duration": times(30_000)[0], "sweep": {}} | point
+    return [f"{key}={json.dumps(value)}" for key, value in values.items()]
+
+
+def varied_settings(system, generator):
+    """Draws the settings in `hunt.vary`. Ranges are sampled log-uniformly, as in a hunt."""
+    for key, values in setting(system, "hunt", "vary", default={}).items():
+        if isinstance(values, list):
+            yield f"{key}={generator.choice(values)}"
+        else:
+            low, high = (math.log(int(bound)) for bound in values.split(".."))
+            yield f"{key}={round(math.exp(generator.uniform(low, high)))}"
+
+
+def nemesis_runs(system, seed):
+    """Yields the point, verdict, CPU seconds, failure text and number of faults of each run under the nemesis."""
+    generator = random.Random(seed)
+    query = "SELECT verdict, cpu_ns / 1e9, sentence, (SELECT sum(occurrences) FROM faults) FROM runs"
+    for point, values in itertools.cycle(enumerate(sweep_points(system))):
+        settings, number = nemesis_settings(system, values), generator.randrange(10**9)
+        sweep = command("sweep", *system.hunt, *arguments.settings, *settings, *varied_settings(system, generator))
+        with tempfile.TemporaryDirectory() as out:
+            options = [f"--seeds={number}..{number}", "--jobs=1", "--no-report", f"--out={out}"]
+            done = subprocess.run(sweep + options, capture_output=True, text=True)
+            assert done.returncode in (0, 1, 2), done.stderr
+            with contextlib.closing(sqlite3.connect(f"{out}/results.sqlite")) as database:
+                [(verdict, seconds, sentence, count)] = database.execute(query)
+        # The patterns of some bugs name faults, which a hunt writes without quotes.
+        yield point, verdict, seconds, f"{sentence} " + settings[0].replace('"', ""), count
+
+
+def hunt_runs(system, mode, seed):
+    """Yields the same for a hunt. Its own CPU time, and that of its baseline run, is added to that of the runs."""
+    store, count, overhead = hunt_directory(system, mode, seed) / "results.sqlite", 0, 0
+    options = ["--for=24h", "--no-report", "--fresh"]
+    store.unlink(missing_ok=True)
     with subprocess.Popen(
-        hunt_command(system, mode, seed) + ["--for=24h", "--no-report"], stderr=subprocess.PIPE, text=True
+        hunt_command(system, mode, seed) + options, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
     ) as process:
-        os.set_blocking(process.stderr.fileno(), False)
-        while not is_over():
-            time.sleep(0.2)
-            assert process.poll() is None, f"the hunt in {system.name} exited with {process.returncode}"
-            if b"are discarded" in (process.stderr.buffer.read() or b""):
-                process.send_signal(signal.SIGINT)
-                sys.exit(f"an executable changed since the last hunt in {out}; remove that directory")
-            for point, verdict, cpu_ns, sentence, record in stored_runs(store, state["runs"]):
-                seconds_in_runs += cpu_ns / 1e9
-                state["runs"] += 1
-                state["seconds"] = seconds_in_runs + cpu_seconds(process)
-                if verdict == "violation":
-                    state["failures"].append([state["seconds"], point, failure_text(sentence, record)])
-        process.send_signal(signal.SIGINT)
-        process.wait()
-    times.write_text(json.dumps(state))
+        try:
+            while True:
+                time.sleep(0.2)
+                assert process.poll() is None, f"the hunt in {system.name} exited with {process.returncode}"
+                for point, verdict, cpu_ns, sentence, record in stored_runs(store, count):
+                    count += 1
+                    earlier, overhead = overhead, cpu_seconds(process)
+                    text = failure_text(sentence, record) if verdict == "violation" else ""
+                    faults = sum(each["injected"] for each in json.loads(record)["faults"])
+                    yield point, verdict, cpu_ns / 1e9 + overhead - earlier, text, faults
+        finally:
+            process.send_signal(signal.SIGINT)
+
+
+def search(system, mode, seed):
+    """Searches until it has found all bugs or is out of time. Returns its CPU time, faults and failures."""
+    path = hunt_directory(system, mode, seed).with_name(f"{system.name}-{mode}-{seed}.json")
+    if path.exists():
+        return json.loads(path.read_text())
+    # Without this check, PATH would fall back to Debian's version, which does not have the bugs.
+    for directory in re.findall(r"/opt/[^/]+", " ".join(system.hunt)):
+        assert os.path.isdir(directory), f"{directory} is missing; install scripts/scoreboards/bugs/*.yaml"
+    state = {"seconds": 0, "faults": 0, "failures": []}
+    runs = nemesis_runs(system, seed) if mode == "nemesis" else hunt_runs(system, mode, seed)
+    with contextlib.closing(runs):
+        for point, verdict, seconds, text, faults in runs:
+            state["seconds"] += seconds
+            state["faults"] += faults
+            if verdict == "violation":
+                state["failures"].append([state["seconds"], point, text])
+            if state["seconds"] >= arguments.seconds or all(first(bug, state) < math.inf for bug in system.bugs):
+                break
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(json.dumps(state))
     return state
 
 
 def first(bug, state):
-    """Returns the CPU seconds until a hunt first found the bug, or infinity."""
+    """Returns the CPU seconds until a search first found the bug, or infinity."""
     matches = (
         seconds
         for seconds, point, text in state["failures"]
-        if point in bug.points and re.search(bug.failure, text)
+        if seconds <= arguments.seconds and point in bug.points and re.search(bug.failure, text)
     )
     return next(matches, math.inf)
 
 
-def median(bug, hunts):
-    """Returns the median time to find the bug, and its table cell. An unsuccessful hunt counts in full."""
-    found = [first(bug, each) for each in hunts]
-    least = statistics.median(min(seconds, each["seconds"]) for seconds, each in zip(found, hunts))
-    sign = "" if least == statistics.median(found) else "> "
-    return least, f"{sign}{least:.0f} s ({sum(seconds < math.inf for seconds in found)} of {len(hunts)})"
+def cell(times):
+    """Formats the median and the range. For five seeds, the range is a 94 % confidence interval of the median."""
+    low, median, high = (
+        f"{each:.0f}" if each < math.inf else "–" for each in (min(times), statistics.median(times), max(times))
+    )
+    found = sum(each < math.inf for each in times)
+    return median if len(times) == 1 or not found else f"{median} ({low} to {high}; {found} of {len(times)})"
 
 
-def measure(system, mode):
-    """Extends the hunts until the median time is known for each bug, and returns their results."""
-    # Without this check, PATH would fall back to Debian's version, which does not have the bugs.
-    for directory in re.findall(r"/opt/[^/]+", " ".join(system.hunt)):
-        assert os.path.isdir(directory), f"{directory} is missing; install scripts/scoreboards/bugs/*.yaml"
-    bugs = [bug for bug in system.bugs if bug.points]
-    # Several hunts advance in turn, so that the slowest can stop early.
-    seconds = 60 if arguments.hunts > 1 else arguments.seconds
-    while True:
-        hunts = [
-            hunt(system, mode, seed + 1, min(seconds, arguments.seconds), bugs) for seed in range(arguments.hunts)
-        ]
-        bugs = [bug for bug in bugs if median(bug, hunts)[1].startswith(">")]
-        if not bugs or seconds >= arguments.seconds:
-            return hunts
-        seconds *= 1.3
+def wilson_interval(successes, trials, z=1.96):
+    center = (successes + z * z / 2) / (trials + z * z)
+    margin = z * math.sqrt(successes * (trials - successes) / trials + z * z / 4) / (trials + z * z)
+    return center - margin, center + margin
+
+
+def print_totals(mode, times, states):
+    """Prints a summary. `times` has a list for each bug, with an element for each seed."""
+    found, trials = sum(each < math.inf for bug in times for each in bug), sum(map(len, times))
+    low, high = wilson_interval(found, trials)
+    medians = [statistics.median(bug) for bug in times]
+    mean = statistics.geometric_mean(min(each, arguments.seconds) for each in medians)
+    rate = sum(state["faults"] for state in states) / sum(state["seconds"] for state in states)
+    print(
+        f"\n{mode}: {sum(each < math.inf for each in medians)} of {len(times)} bugs with the median seed, and"
+        f" {sum(min(bug) < math.inf for bug in times)} with any. {found} of {trials} attempts succeeded"
+        f" ({low:.0%} to {high:.0%}). The geometric mean of the medians is {mean:.1f} s, if a miss counts as the"
+        f" limit. {rate:.1f} faults per CPU second."
+    )
 
 
 def print_hunts(pool, systems):
-    jobs = {(each.name, mode): pool.submit(measure, each, mode) for each in systems for mode in arguments.modes}
-    gains = {mode: [] for mode in arguments.modes[1:]}
+    systems = [system._replace(bugs=[bug for bug in system.bugs if bug.points]) for system in systems]
+    seeds = range(1, arguments.hunts + 1)
+    jobs = {
+        (system.name, mode): [pool.submit(search, system, mode, seed) for seed in seeds]
+        for system in systems
+        for mode in arguments.modes
+        if system.bugs
+    }
+    times = {mode: [] for mode in arguments.modes}
+    print(f"| bug | {' | '.join(arguments.modes)} | control |\n|---|{'---|' * len(arguments.modes)}---|")
     for system in systems:
-        hunts = [jobs[system.name, mode].result() for mode in arguments.modes]
-        for bug in filter(lambda bug: bug.points, system.bugs):
-            seconds, cells = zip(*(median(bug, each) for each in hunts))
-            remark = confirmation(system, arguments.modes[0], bug, hunts[0]) + " (review)" * bug.needs_review
-            print(f"| {system.name} | {bug.name} | {' | '.join(cells)} | {remark} |", flush=True)
-            for mode, other_seconds, other_cell in zip(arguments.modes[1:], seconds[1:], cells[1:]):
-                if not (cells[0].startswith(">") and other_cell.startswith(">")):
-                    gains[mode].append(other_seconds / seconds[0])
-    for mode, factors in gains.items():
-        if factors:
-            factor = statistics.geometric_mean(factors)
-            print(f"\nFor {len(factors)} bugs, {mode} takes {factor:.2f} times as long as {arguments.modes[0]}.")
+        for bug in system.bugs:
+            states = {mode: [job.result() for job in jobs[system.name, mode]] for mode in arguments.modes}
+            for mode in arguments.modes:
+                times[mode].append([first(bug, state) for state in states[mode]])
+            remark = confirmation(system, "hunt", bug, states.get("hunt", [])) + " (review)" * bug.needs_review
+            cells = " | ".join(cell(times[mode][-1]) for mode in arguments.modes)
+            print(f"| {bug.name} | {cells} | {remark} |", flush=True)
+    for mode in arguments.modes:
+        states = [job.result() for (_, own), group in jobs.items() for job in group if own == mode]
+        print_totals(mode, times[mode], states)
 
 
 def print_scenarios(pool, systems):
@@ -508,9 +620,9 @@ if __name__ == "__main__":
     parser.add_argument("--board", choices=BOARDS, default="known")
     parser.add_argument("--set", action="append", default=[], dest="settings", help="a setting for all hunts")
     parser.add_argument("--no-controls", action="store_true", help="do not replay the findings with their controls")
-    parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
+    parser.add_argument("--seconds", type=float, default=300, help="CPU time limit per hunt")
     parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
-    parser.add_argument("--modes", nargs="+", choices=MODES + SIGNAL_MODES, default=MODES)
+    parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES[:2])
     parser.add_argument(
         "--out",
         type=pathlib.Path,

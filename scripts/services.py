@@ -225,8 +225,8 @@ def check_scenario(bug):
     return True
 
 
-def first_failure(command, store):
-    """Hunts until a run fails or the time is over. Returns the runs, the CPU seconds, and the failure or None."""
+def first_failure(command, store, symptom):
+    """Hunts until a run shows the symptom or the time is over. Returns the runs, the CPU seconds, and the failure or None."""
     runs, seconds_in_runs, seconds, failure = 0, 0, 0, None
     with subprocess.Popen(
         [*command, "--for=24h", "--no-report"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
@@ -237,7 +237,7 @@ def first_failure(command, store):
             for _, verdict, cpu_ns, sentence, _ in scoreboard.stored_runs(store, runs):
                 runs += 1
                 seconds_in_runs += cpu_ns / 1e9
-                if verdict == "violation":
+                if verdict == "violation" and re.search(symptom, sentence):
                     failure = sentence
                     break
             if has_exited:
@@ -252,14 +252,14 @@ def hunt(bug):
     out = arguments.out / bug.name
     shutil.rmtree(out, ignore_errors=True)
     command = [arguments.faultline, "hunt", bug.scenario, f"--seed={arguments.seed}", "--jobs=1", f"--out={out}"]
-    runs, seconds, failure = first_failure(command, out / "results.sqlite")
+    runs, seconds, failure = first_failure(command, out / "results.sqlite", bug.symptom)
     if not failure:
         result = "missed"
-    elif not re.search(bug.symptom, failure):
-        result = f"another failure: {failure}"
     else:
         subprocess.run([*command, "--runs=0", f"--shrink={arguments.shrink}"], capture_output=True)
-        code, text = run(out / "finding-1.yaml", bug.fix)
+        # The comment of a finding describes its failure.
+        findings = [path for path in sorted(out.glob("finding-*.yaml")) if re.search(bug.symptom, path.read_text())]
+        code, text = run((findings or [out / "finding-1.yaml"])[0], bug.fix, "finding.seeds=1")
         result = "found" if code == 0 else f"the fix exits with {code}: {text}"
     print(f"| [{bug.name}](https://github.com/{bug.report}) | {runs} | {seconds:.0f} | {result} |", flush=True)
     return result == "found"

@@ -88,7 +88,7 @@ def test_a_run_that_fails_has_no_instruction_count():
     "regression, code, text",
     [
         ("", 0, "found 1 of 1"),
-        ("--set=hunt.ignore_signals=[line]", 1, "not found in 22 runs with the seeds [1, 2, 3]"),
+        ("--independent", 1, "not found in 22 runs with the seeds [1, 2, 3]"),
         ("--no-such-option", 1, "exited with 64"),
     ],
 )

@@ -13,10 +13,7 @@ struct Knowledge: Codable, Sendable {
   var timeouts: [CodableDuration] = []
   var calls: [Call] = []
   var electionTimes: [CodableDuration] = []
-  var aims = AimStatistics()
   var valueNames: Set<String> = []
-  /// See `StepFeedback.roleFunctions`.
-  var roleFunctions: [String] = []
 }
 
 /// The runs at one sweep point that found new behavior, and statistics of all runs there.
@@ -63,11 +60,8 @@ package struct Corpus {
     if let timeout = feedback.timeout {
       knowledge.timeouts = knowledge.timeouts.suffix(Self.maxTimeouts) + [timeout]
     }
-    let steps = feedback.steps
-    for attempt in steps.attempts { knowledge.aims.add(attempt) }
-    knowledge.electionTimes = knowledge.electionTimes.suffix(Self.maxTimeouts) + steps.electionTimes
-    knowledge.valueNames.formUnion(steps.valueNames)
-    if knowledge.roleFunctions.isEmpty { knowledge.roleFunctions = steps.roleFunctions }
+    knowledge.electionTimes = knowledge.electionTimes.suffix(Self.maxTimeouts) + feedback.electionTimes
+    knowledge.valueNames.formUnion(feedback.valueNames)
     guard let trial else { return }
     for site in feedback.sites where !site.moments.isEmpty { add(Entry(site: site, trial: trial)) }
   }

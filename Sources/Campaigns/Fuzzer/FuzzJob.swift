@@ -8,11 +8,9 @@ import FaultlineScenarios
 /// scheduler.
 package struct FuzzJob: Codable, Sendable {
   enum Recipe: Codable {
-    case baseline, random
-    case opening(OpeningEpisode)
-    case healing(HealingPattern)
+    case baseline, random, episodes
     case mutation(Corpus.Entry)
-    /// A schedule of an earlier version of the program.
+    /// A schedule that has failed with an earlier version of the program.
     case replay(StoredTrial)
     case nearby(StoredTrial, widensTriggers: Bool)
     case survey(SurveyRun)
@@ -33,8 +31,9 @@ package struct FuzzJob: Codable, Sendable {
   var allowedExits: [String] = []
   /// The ID of the finding that the run rechecks.
   package internal(set) var recheck: String?
-  /// The maximum number of events.
+  /// The maximum number of events of a run that is as long as the scenario.
   var budget = Run.defaultBudget
+  var costLimit: CostLimit?
 
   init(number: Int, point: Int, _ recipe: Recipe, seed: UInt64) {
     self.number = number
@@ -51,6 +50,25 @@ package struct FuzzJob: Codable, Sendable {
   }
 
   package var isBaseline: Bool { if case .baseline = recipe { true } else { false } }
+
+  /// Nil unless the run belongs to the search.
+  package var stage: HuntStage? {
+    switch recipe {
+    case .survey: .survey
+    case .random: .random
+    case .episodes: .episodes
+    case .mutation: .mutation
+    case .baseline, .replay, .nearby: nil
+    }
+  }
+
+  /// Completes the record of a run that crashed its worker process.
+  package func describeLoss(in record: inout TrialRecord, at point: HuntPoint) throws {
+    record.recheck = recheck
+    record.stage = stage
+    record.schedule = StoredTrial(try trial(at: point), at: point)
+    if case .survey(let run) = recipe { record.matrix = run.rows(record) }
+  }
 
   /// Returns a job whose schedule is close to `trial`. Each `index` gives another schedule.
   package static func nearby(_ trial: StoredTrial, index: Int, budget: UInt64) -> FuzzJob {
@@ -73,16 +91,14 @@ package struct FuzzJob: Codable, Sendable {
     func build(_ generate: (ScheduleBuilder) -> Void) -> HuntTrial {
       let schedule = ScheduleBuilder(point, setup, knowledge ?? Knowledge(), dependencies: dependencies, draws)
       generate(schedule)
-      schedule.stopClientsThatOnlyWrite()
+      schedule.stopClientsAtLastCrash(sometimes: stage == .random)
       return schedule.trial
     }
     var trial: HuntTrial
     switch recipe {
     case .baseline: trial = HuntTrial()
     case .random: trial = build { RandomFaults(schedule: $0).generate() }
-    case .opening(let episode):
-      trial = build { OpeningSteps(schedule: $0).repeatEpisode(episode, isLong: point.isReal) }
-    case .healing(let pattern): trial = build { HealingFaults($0).add(pattern, isLong: point.isReal) }
+    case .episodes: trial = build { EpisodeChain(schedule: $0).generate() }
     case .replay(let stored): trial = point.fitted(try stored.trial(at: point))
     case .survey(let run): trial = try run.trial.trial(at: point)
     case .nearby(let stored, let widensTriggers):
@@ -112,21 +128,28 @@ package struct FuzzJob: Codable, Sendable {
     let trial = try trial(at: point)
     var telemetry = TelemetryPlan.off
     telemetry.knownBehaviors = knowledge?.behaviors
-    var run = Run(point.scenario(of: trial), telemetry: telemetry, budget: budget, digests: trial.faults.isEmpty)
+    let scenario = point.scenario(of: trial)
+    let stretch = UInt64(max(1, scenario.duration.count / point.baseline.duration.count))
+    var run = Run(
+      scenario, telemetry: telemetry, budget: max(budget, min(budget * stretch, Run.defaultBudget)),
+      digests: trial.faults.isEmpty)
     run.requiredFaults = .none
+    run.costLimit = costLimit
     let result = try run.perform(progress: { _ in shouldContinue() })
     var record = try run.record(of: result, while: shouldContinue)
     record.recheck = recheck
+    record.stage = stage
+    record.actions = point.outcomesOfActions(in: result)
     if case .survey(let run) = recipe { record.matrix = run.rows(result, record) }
     if isBaseline, let dependencies = result.recovery?.dependencies, !dependencies.isEmpty {
       record.dependencies = dependencies
       let subjects = dependencies.map { SurveyRun.Subject(name: $0.name, dependency: $0) }
-      let run = SurveyRun(point: 0, experiment: "none", subjects: subjects, trial: StoredTrial(trial, at: point))
+      let run = SurveyRun(
+        point: 0, experiment: "none", subjects: subjects, trial: StoredTrial(trial, at: point), loadedNS: 0)
       record.matrix = run.rows(result, record)
     }
     var feedback = RunFeedback(result, of: trial, at: point, number: self.point, known: knowledge?.behaviors ?? [])
     if case .mutation(let entry) = recipe { feedback.targetBehavior = entry.site.behavior }
-    if !point.canMutate(trial) { for index in feedback.sites.indices { feedback.sites[index].moments = [] } }
     record.feedback = feedback
     if record.verdict != .pass {
       record.schedule = StoredTrial(trial, at: point)

@@ -14,8 +14,6 @@ package struct Fuzzer {
   private static let searchInterval = 4
 
   package var rechecks: [Recheck] = []
-  /// The schedules of an earlier version of the program that remain to be replayed, each with its sweep point.
-  package var inherited: [(point: Int, trial: StoredTrial)] = []
   /// The IDs of the findings that the user has accepted.
   package var accepted: Set<String> = []
   /// The number of runs that the search may still make. Rechecks do not count.
@@ -23,15 +21,13 @@ package struct Fuzzer {
   /// The number of events after which a run is aborted.
   package let budget: UInt64
 
-  private let scheduler: Scheduler
+  /// All runs of the survey, including those of other shards.
+  package let survey: [SurveyRun]
+
+  private var scheduler: Scheduler
   package let isGuided: Bool
   private let shard: Shard
   private let dependencies: [Dependency]
-  /// This shard's experiments on services that have not been performed, and the number of the others.
-  private var survey: ArraySlice<SurveyRun>
-  private var surveyedCount = 0
-  /// Whether every other run belongs to the search. The bugs of a cluster with a leader need combinations of faults.
-  private let interleavesSurvey: Bool
   private var corpora: [Corpus]
   private var novelty = NoveltyFilter()
   /// The IDs of the exits that have ended a run.
@@ -44,26 +40,25 @@ package struct Fuzzer {
   private var resumedCount = 0
   private var nextNumber: Int
 
-  package var remainingExperiments: Int { survey.count }
+  /// The runs of this shard's survey that have not been started.
+  package var remainingSurvey: [SurveyRun] { scheduler.survey }
   package var behaviorCount: Int { novelty.behaviors.count }
 
   /// Creates a fuzzer, and removes from the baseline's record what it does not need.
   ///
   /// - Parameter isGuided: whether earlier runs guide the search. Otherwise each run depends only on its number.
   package init(
-    _ points: [HuntPoint], seed: UInt64, isGuided: Bool, shard: Shard = .whole,
-    budget: UInt64, baseline: inout TrialRecord
+    _ points: [HuntPoint], seed: UInt64, isGuided: Bool, stages: [HuntStage] = HuntStage.allCases,
+    shard: Shard = .whole, budget: UInt64, baseline: inout TrialRecord
   ) {
     self.isGuided = isGuided
     self.shard = shard
-    scheduler = Scheduler(points, seed: seed)
-    let dependencies = baseline.dependencies ?? []
-    self.dependencies = dependencies
-    let experiments = points.indices.flatMap {
-      Survey(point: points[$0], dependencies: dependencies.assumed(atPoint: $0)).runs(index: $0)
-    }
-    survey = ArraySlice(experiments.enumerated().filter { shard.has($0.offset + 1) }.map(\.element))
-    interleavesSurvey = points[0].countsFailovers || !dependencies.contains(where: \.mustRecover)
+    dependencies = baseline.dependencies ?? []
+    var plain = Corpus()
+    if let feedback = baseline.feedback { plain.add(feedback, baseline.verdict, StoredTrial()) }
+    survey = Survey.runs(at: points, dependencies: dependencies, baseline: plain, seed: seed)
+    let share = survey.enumerated().filter { shard.has($0.offset + 1) }.map(\.element)
+    scheduler = Scheduler(points, seed: seed, survey: share, stages: stages)
     corpora = points.map { _ in Corpus() }
     nextNumber = shard.number
     self.budget = budget
@@ -83,10 +78,7 @@ package struct Fuzzer {
   package mutating func resume(after runs: [(number: Int, record: TrialRecord)]) {
     for (number, record) in runs {
       if let feedback = record.feedback { novelty.add(feedback) }
-      if let row = record.matrix?.first, let index = survey.firstIndex(where: { $0.hasFilled(row) }) {
-        survey.remove(at: index)
-        surveyedCount += 1
-      }
+      scheduler.resume(after: record)
       unlearned.append(record)
       while nextNumber <= number { nextNumber += shard.count }
     }
@@ -128,15 +120,9 @@ package struct Fuzzer {
   private mutating func nextOfSearch() -> FuzzJob? {
     guard runsLeft > 0 else { return nil }
     runsLeft -= 1
-    if !interleavesSurvey || startedCount % 2 == 0, let run = survey.popFirst() {
-      surveyedCount += 1
-      return FuzzJob(number: nextNumber, point: run.point, .survey(run), seed: 0)
-    }
-    // A large corpus must leave time for new runs.
-    if startedCount % 2 == 1, let (point, trial) = inherited.popLast() {
-      return FuzzJob(number: nextNumber, point: point, .replay(trial), seed: 0)
-    }
-    return scheduler.job(nextNumber, isGuided ? corpora : nil, surveyed: surveyedCount * shard.count)
+    let job = scheduler.job(nextNumber, isGuided ? corpora : nil)
+    if job == nil { runsLeft = 0 }
+    return job
   }
 
   /// Takes the record of the next run, and removes from it what earlier runs have already shown.
@@ -157,6 +143,9 @@ package struct Fuzzer {
     for symptom in record.symptoms where Symptom.isExit(symptom.id) {
       knownExits.insert(symptom.id { knownExits.contains($0) || accepted.contains($0) })
     }
+    let isOpenFailure =
+      record.verdict.isFailure && !record.symptoms.contains { accepted.contains(where: $0.matches) }
+    if isGuided { scheduler.learn(record, isOpenFailure: isOpenFailure) }
     guard let feedback = record.feedback, corpora.indices.contains(feedback.point) else { return }
     corpora[feedback.point].add(feedback, record.verdict, record.schedule)
   }

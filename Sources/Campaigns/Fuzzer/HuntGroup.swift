@@ -55,7 +55,7 @@ extension Scenario.Expectation {
   }
 }
 
-extension HuntPoint {
-  /// The enabled fault kinds that make a node look dead.
-  var outageKinds: [HuntKind] { [.crash, .power, .partition, .pause].filter(kinds.contains) }
+extension HuntKind {
+  /// The fault kinds that make a node look dead.
+  static let outages: [HuntKind] = [.crash, .power, .partition, .pause]
 }

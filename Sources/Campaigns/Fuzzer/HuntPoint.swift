@@ -1,5 +1,6 @@
 import FaultlineEngine
 import FaultlinePrimitives
+import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineShrinker
@@ -70,15 +71,24 @@ package struct HuntPoint: Sendable {
   /// Whether an expectation depends on clients that keep running with their configured timeout.
   var limitsOutages: Bool { maxOutage != nil || group?.timeLimit != nil }
   var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
-  var openings: [OpeningEpisode] { OpeningEpisode.allCases.filter { $0.isPossible(at: self) } }
+  /// A distinct name for each of the scenario's actions.
+  package var actionNames: [String] {
+    let names = plan.actions.map { $0.action.fault.name(space.hosts) }
+    return names.enumerated().map { index, name in names.count { $0 == name } > 1 ? "\(name) #\(index + 1)" : name }
+  }
   /// Whether composed episodes may target the nodes freely. Services get experiments and random faults instead.
   package var canComposeEpisodes: Bool {
-    let outages = EpisodeParts.outageKinds.filter { $0 != .partition || !space.isSingleNode }
-    return !plan.targetsMinority && baseline.heals == .all && outages.contains(where: kinds.contains)
-      && (leader != nil || !space.hasServices)
+    !plan.targetsMinority && baseline.heals == .all && !outageKinds.isEmpty && (leader != nil || !space.hasServices)
   }
-  /// Whether a run with episodes may last longer than the scenario. That pays only if starts are expensive.
-  package var canStretchRuns: Bool { isReal && !space.isSingleNode && baseline.workload?.isGenerated == true }
+  /// Whether a run may last longer than the scenario. That pays only if starts are expensive.
+  package var canStretchRuns: Bool { isReal && hasReplicas && baseline.workload?.isGenerated == true }
+  /// Whether other nodes can take the place of one that fails.
+  var hasReplicas: Bool { !space.isSingleNode && (leader != nil || !space.hasServices) }
+  var outageKinds: [HuntKind] {
+    HuntKind.outages.filter { kinds.contains($0) && ($0 != .partition || !space.isSingleNode) }
+  }
+  /// The kinds that every scenario has a target for. The others are variants that need a dependency or a server.
+  package var generalKinds: [HuntKind] { kinds.filter { traits(of: $0).resembles == nil } }
   var hasFollowers: Bool { space.hosts.program.roles.contains { $0.word == "followers" } }
   var healingPatterns: [HealingPattern] { HealingPattern.allCases.filter { $0.isPossible(at: self) } }
   /// The roles by which a finding may select nodes. With other seeds, a role could be a node that faults must spare.
@@ -170,9 +180,24 @@ package struct HuntPoint: Sendable {
   func action(of fault: ScheduledFault) -> PlannedFault.Branch? { action(matching: fault.action) }
   func action(matching action: FaultAction) -> PlannedFault.Branch? { plan.actions.first { $0.action == action } }
 
+  /// Maps the name of each action that a run has tried to nil if it has succeeded, and otherwise to its first failure.
+  func outcomesOfActions(in result: RunResult) -> [String: String?] {
+    var outcomes: [String: String?] = [:]
+    for (branch, name) in zip(plan.actions, actionNames) {
+      let records = result.records(of: branch.action)
+      let occurrences = records.filter(\.hadEffect).flatMap(\.occurrences)
+      if occurrences.contains(where: { $0.failure == nil }) {
+        outcomes[name] = .some(nil)
+      } else if let failure = records.flatMap(\.occurrences).lazy.compactMap(\.failure).first {
+        outcomes[name] = failure
+      }
+    }
+    return outcomes
+  }
+
   /// Returns the fault window of a run, which may be longer than that of the scenario.
   package func window(of setup: TrialSetup) -> Range<Nanoseconds> {
-    window.lowerBound..<max(window.upperBound, setup.stepsEnd ?? .zero)
+    window.lowerBound..<max(window.upperBound, setup.windowEnd ?? .zero)
   }
 
   /// Whether the scenario's `hunt` section still allows the faults of a trial from an earlier version.
@@ -208,23 +233,21 @@ package struct HuntPoint: Sendable {
       return fault
     }
     trial.setup.clientsStop = trial.setup.clientsStop.map { $0 - shift }.flatMap {
-      canStopClients(at: $0) ? $0 : nil
+      canStopClients(at: $0, original.setup) ? $0 : nil
     }
     return trial
   }
 
   /// Whether the clients can stop at this time and still perform their final reads.
-  func canStopClients(at time: Nanoseconds) -> Bool {
-    baseline.workload?.hasFinalReads == true && window.contains(time) && !limitsOutages
+  func canStopClients(at time: Nanoseconds, _ setup: TrialSetup) -> Bool {
+    baseline.workload?.hasFinalReads == true && window(of: setup).contains(time) && !limitsOutages
   }
 
-  /// Returns whether a trial can be mutated. If faults must stay within a minority of the nodes, a trial that
-  /// targets `leader` cannot be mutated, because a different node might then be the leader. The same
-  /// applies to a `HealingPattern`, which chooses its own nodes. Runs that have grown are too costly to mutate.
-  func canMutate(_ trial: HuntTrial) -> Bool {
-    guard !space.hasServices || trial.faults.allSatisfy({ $0.ends <= window.upperBound }) else { return false }
-    guard plan.targetsMinority else { return true }
-    return !trial.setup.usesHealingPattern && !trial.faults.contains(where: \.targetsRole)
+  /// Whether a run is worth mutating at a site. Replicas mask what a fault does at one node's system call, log line or
+  /// function. Runs that have grown are too costly, and a mutation could add a target to a minority.
+  func canMutate(_ trial: HuntTrial, at site: Site.Kind) -> Bool {
+    let hasGrown = space.hasServices && trial.faults.contains { $0.ends > window.upperBound }
+    return (!hasReplicas || site == .progress) && !hasGrown && !plan.targetsMinority
   }
 
   /// Returns the interval in which faults are scheduled, normally from 5 % to 90 % of the workload's duration. The

@@ -34,15 +34,6 @@ package struct ScheduledFault: Hashable, Sendable {
   /// Whether the start depends on an event in the cluster, or on an earlier step.
   var hasOpenStart: Bool { planned.hasOpenStart }
 
-  /// The node or role that the fault mainly affects; nil if it affects several nodes or only clients.
-  func subject(among nodes: [NodeID]) -> Selector? {
-    action.selectors.first { selector in
-      if case .tagged = selector { true } else { nodes.contains { selector == .hosts([$0]) } }
-    }
-  }
-
-  var targetsRole: Bool { subject(among: []) != nil }
-
   /// Returns the record of this fault's occurrence in `result`, or nil if the fault never started in that run.
   func occurrence(in result: RunResult) -> FaultRecord.Occurrence? {
     result.recording.faults.first { $0.id == id }?.occurrences.first
@@ -75,20 +66,18 @@ package struct TrialSetup: Hashable, Codable, Sendable {
   package var workloadChanges: [WorkloadChange] = []
   /// The time in nanoseconds after which clients issue only final reads; nil if they do not stop early.
   private var clientsStopNS: Int64?
-  /// The time in nanoseconds at which steps end; nil if that is the end of the scenario's fault window.
-  private var stepsEndNS: Int64?
+  /// The time in nanoseconds at which the run's fault window ends; nil if it is that of the scenario.
+  private var windowEndNS: Int64?
   /// Whether the files of the first start are durable before the faults begin.
   package var isStartDurable = false
-  /// Whether the faults follow a `HealingPattern`, which chooses its own nodes.
-  var usesHealingPattern = false
   /// See `Scenario.allowedExits`.
   package var allowedExits: [String] = []
 
   package init() {}
 
-  var stepsEnd: Nanoseconds? {
-    get { stepsEndNS.map { Nanoseconds($0) } }
-    set { stepsEndNS = newValue?.count }
+  package var windowEnd: Nanoseconds? {
+    get { windowEndNS.map { Nanoseconds($0) } }
+    set { windowEndNS = newValue?.count }
   }
 
   package var clientsStop: Nanoseconds? {
@@ -113,8 +102,6 @@ package struct HuntTrial: Sendable {
         id: id, action: action, at: armed?.since ?? start, length: action.isInstant ? .zero : length,
         trigger: armed?.trigger, begins: start))
   }
-
-  mutating func changeLast(_ change: (inout ScheduledFault) -> Void) { change(&faults[faults.count - 1]) }
 
   /// The faults in the order of a scenario: by time, but with each step after the one that it follows.
   var sequences: [[ScheduledFault]] {
@@ -145,7 +132,8 @@ package struct HuntTrial: Sendable {
   package func replacingFaults(withThoseOf result: RunResult) -> HuntTrial {
     var trial = HuntTrial(setup: setup, faults: result.scenario.faults.compactMap(ScheduledFault.init))
     trial.setup.seed = result.seed
-    if setup.stepsEnd != nil { trial.setup.stepsEnd = result.scenario.healAt - .zero }
+    if setup.windowEnd != nil { trial.setup.windowEnd = result.scenario.healAt - .zero }
+    if setup.clientsStop != nil { trial.setup.clientsStop = result.scenario.workload.map { $0.stop - .zero } }
     return trial.asRun(in: result)
   }
 }

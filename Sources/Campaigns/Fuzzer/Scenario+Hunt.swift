@@ -57,19 +57,6 @@ extension Scenario {
     moveEnd(by: time)
   }
 
-  /// Lowers the rate of operations, so that an outage of minutes costs little more than a short one.
-  mutating func slowClients(by factor: Int64) {
-    guard factor > 1, let pacing = workload?.pacing else { return }
-    let longestPause = Nanoseconds.seconds(1)
-    let lowestRate: UInt64 = 1_000
-    workload?.pacing =
-      switch pacing {
-      case .think(let time, let inFlight):
-        .think(max(time, min(longestPause, max(time, .milliseconds(1)) * factor)), inFlight: inFlight)
-      case .rate(let rate): .rate(milliPerSecond: min(rate, max(lowestRate, rate / UInt64(factor))))
-      }
-  }
-
   /// Stops the workload early, at `time`. Also removes the `recovers` expectation, because recovery cannot be
   /// measured without client operations.
   mutating func stopClients(at time: Instant) {

@@ -1,7 +1,42 @@
 import FaultlineEngine
+import FaultlineRun
 
-/// Decides what each run of a search tries: a sweep point, and there an opening, a corpus entry or new faults. The
-/// decision depends only on the corpora, the seed and the run's number.
+/// A source of a hunt's schedules.
+package enum HuntStage: String, CaseIterable, Codable, Sendable {
+  /// Everything that the scenario declares, once.
+  case survey
+  /// Dense, overlapping faults.
+  case random
+  /// Chains of steps that chance would not produce.
+  case episodes
+  /// Variations of the runs that showed a new behavior.
+  case mutation
+}
+
+/// The costs of the runs of one stage. See `CostLimit`.
+private struct StageCosts {
+  private static let minRunsForLimit = 4
+  private static let maxMultipleOfMedian: UInt64 = 4
+  private static let sampleSize = 101
+
+  var started = 0
+  /// The costs of the latest runs.
+  private var sample: [UInt64] = []
+
+  mutating func add(_ cost: UInt64) { sample = sample.suffix(Self.sampleSize - 1) + [cost] }
+
+  /// Returns the estimated cost of all runs, including those that have not finished.
+  func total(assuming usual: UInt64) -> UInt64 {
+    UInt64(started) * (sample.isEmpty ? usual : sample.reduce(0, +) / UInt64(sample.count))
+  }
+
+  var limit: UInt64? {
+    sample.count < Self.minRunsForLimit ? nil : sample.sorted()[sample.count / 2] * Self.maxMultipleOfMedian
+  }
+}
+
+/// Decides what each run of a search tries. Random faults get half of the cost. The other half goes to the survey, and
+/// then to episodes.
 package struct Scheduler {
   /// The number of tries after which mutation has half of its initial share of the runs.
   private static let halvingTries = 32.0
@@ -12,45 +47,93 @@ package struct Scheduler {
   private static let minPointShare = 0.1
   /// The number of failures with a fault kind from which the search avoids that kind.
   private static let minFailuresToAvoid = 2
+  /// The cost of a run of random faults in baseline runs, until one has been measured.
+  private static let usualRandomCost: UInt64 = 3
 
   private let points: [HuntPoint]
   private let seed: UInt64
-  /// The runs with which a hunt begins: opening episodes for odd numbers, and healing patterns for even ones.
-  private let openings: [[(point: Int, recipe: FuzzJob.Recipe)]]
+  private let stages: [HuntStage]
+  /// The rows of the survey that have not been started.
+  package private(set) var survey: [SurveyRun]
+  private var costs: [HuntStage: StageCosts] = [:]
+  private var baselineCost: UInt64 = 1
+  /// The ways in which runs have exceeded the cost limit, with and without an open finding.
+  private var failingOverruns: [CostLimit.Overrun] = []
+  private var harmlessOverruns: [CostLimit.Overrun] = []
+  private var lastStage: HuntStage?
 
-  package init(_ points: [HuntPoint], seed: UInt64) {
+  package init(_ points: [HuntPoint], seed: UInt64, survey: [SurveyRun], stages: [HuntStage] = HuntStage.allCases) {
     self.points = points
     self.seed = seed
-    let episodes = OpeningEpisode.allCases.indices.flatMap { rank in
-      points.indices.compactMap { point in
-        points[point].openings.dropFirst(rank).first.map { (point, FuzzJob.Recipe.opening($0)) }
-      }
-    }
-    let healing = HealingPattern.allCases.flatMap { pattern in
-      points.indices.filter { pattern.isPossible(at: points[$0]) }.map { ($0, FuzzJob.Recipe.healing(pattern)) }
-    }
-    // A simulated program is checked at every step, so many random faults reveal more than a few episodes.
-    openings = [points[0].isReal ? episodes : Array(episodes.prefix(1)), healing]
+    self.survey = survey
+    self.stages = stages
   }
 
-  /// Plans the run with a 1-based number. Without `corpora`, runs are independent of each other.
+  /// Counts a run of an earlier command.
+  mutating func resume(after record: TrialRecord) {
+    guard let stage = record.stage else { return }
+    costs[stage, default: StageCosts()].started += 1
+    lastStage = stage
+    survey.removeAll { record.rows.contains($0.name) }
+  }
+
+  /// - Parameter isOpenFailure: whether the run has failed, and its finding is not accepted.
+  mutating func learn(_ record: TrialRecord, isOpenFailure: Bool) {
+    guard let cost = record.feedback?.cost else { return }
+    guard let stage = record.stage else { return baselineCost = costs.isEmpty ? cost : baselineCost }
+    costs[stage, default: StageCosts()].add(cost)
+    guard let overrun = record.overrun else { return }
+    // A run that is slow to recover may be one that never does, so it is finished unless the hunt fails anyway.
+    if isOpenFailure {
+      failingOverruns = (failingOverruns + [overrun]).distinct
+    } else if !overrun.isAfterFaults {
+      harmlessOverruns = (harmlessOverruns + [overrun]).distinct
+    }
+  }
+
+  /// Plans the run with a 1-based number. Returns nil if the stages have no more runs.
   ///
-  /// - Parameter surveyed: how many of the earlier numbers went to the survey of services.
-  package func job(_ number: Int, _ corpora: [Corpus]?, surveyed: Int = 0) -> FuzzJob {
+  /// - Parameter corpora: one for each sweep point; nil if earlier runs do not guide the search.
+  package mutating func job(_ number: Int, _ corpora: [Corpus]?) -> FuzzJob? {
     let draws = Draws(seed: seed, stream: UInt64(number))
-    let rank = max(1, number - surveyed)
-    let opening = openings[(rank - 1) % 2].dropFirst((rank - 1) / 2).first
-    let point = opening?.point ?? choosePoint(number, corpora, draws)
+    let point = choosePoint(number, corpora, draws)
     let corpus = corpora?[point] ?? Corpus()
-    let entry = opening == nil ? chooseEntry(in: corpus, nodes: points[point].space.hosts.nodes.count, draws) : nil
-    var job = FuzzJob(
-      number: number, point: point, opening?.recipe ?? entry.map { .mutation($0) } ?? .random, seed: draws.word())
+    let isSurveying = !survey.isEmpty && stages.contains(.survey)
+    let entry = !isSurveying && stages.contains(.mutation) ? chooseEntry(in: corpus, at: points[point], draws) : nil
+    guard let stage = entry == nil ? chooseStage(isSurveying: isSurveying, at: points[point]) : .mutation else {
+      return nil
+    }
+    costs[stage, default: StageCosts()].started += 1
+    lastStage = stage
+    if stage == .survey {
+      let run = survey.removeFirst()
+      return FuzzJob(number: number, point: run.point, .survey(run), seed: 0)
+    }
+    let recipe = entry.map(FuzzJob.Recipe.mutation) ?? (stage == .random ? .random : .episodes)
+    var job = FuzzJob(number: number, point: point, recipe, seed: draws.word())
     job.knowledge = corpora == nil ? nil : corpus.knowledge
-    // A bug of the first start would otherwise end most runs. The first opening at each point looks for such bugs.
-    let isFirstOpening = !rank.isMultiple(of: 2) && rank / 2 < points.count
-    job.isStartDurable = !isFirstOpening && !draws.happens(.freshStart)
-    if opening == nil { job.avoidedKinds = kindsToAvoid(in: corpus, at: points[point], draws) }
+    // A bug of the first start would otherwise end most runs.
+    job.isStartDurable = !draws.happens(.freshStart)
+    job.avoidedKinds = kindsToAvoid(in: corpus, at: points[point], draws)
+    // An endless loop can look like a harmless one, so some costly runs are always finished.
+    let known = failingOverruns + (draws.happens(.finishesCostlyRun) ? [] : harmlessOverruns)
+    job.costLimit = costs[stage]?.limit.map { CostLimit(cost: $0, knownOverruns: known) }
     return job
+  }
+
+  private func chooseStage(isSurveying: Bool, at point: HuntPoint) -> HuntStage? {
+    let hasEpisodes = stages.contains(.episodes) && (point.canComposeEpisodes || !point.healingPatterns.isEmpty)
+    let other: HuntStage? = isSurveying ? .survey : hasEpisodes ? .episodes : nil
+    guard stages.contains(.random) else { return other }
+    guard let other else { return .random }
+    // Most bugs of services need only one fault, and their users wait for the resilience matrix.
+    let isMatrixFirst = point.space.hasServices && point.leader == nil
+    if isSurveying, isMatrixFirst || lastStage == .random { return .survey }
+    func spent(_ stage: HuntStage, usually runs: UInt64 = 1) -> UInt64 {
+      costs[stage]?.total(assuming: baselineCost * runs) ?? 0
+    }
+    let random = spent(.random, usually: Self.usualRandomCost)
+    return random < spent(.survey) + spent(.episodes, usually: Self.usualRandomCost) ? .random : other
   }
 
   /// A point's share of the time is proportional to its node count. The share drops with each failure, because more
@@ -74,20 +157,18 @@ package struct Scheduler {
   ///
   /// The kind of site is chosen first, and then an entry of that kind. Otherwise function sites would dominate,
   /// because a server has far more functions than kinds of system calls.
-  private func chooseEntry(in corpus: Corpus, nodes: Int, _ draws: Draws) -> Corpus.Entry? {
+  private func chooseEntry(in corpus: Corpus, at point: HuntPoint, _ draws: Draws) -> Corpus.Entry? {
     // New entries are favored until they have been tried about as often as older ones.
     func weight(_ entry: Corpus.Entry) -> Double {
       entry.site.priority / Double((1 + entry.tries) * (1 + entry.tries))
     }
     func choose(_ entries: [Corpus.Entry]) -> Corpus.Entry { entries[draws.index(weighted: entries.map(weight))] }
-    // A step of a remediation is too brief for random faults to hit, so its share of the runs does not diminish.
-    if let steps = corpus.entries[.remediation], draws.happens(.remediationStep) { return choose(steps) }
-    let kinds = Site.Kind.allCases.filter { $0 != .remediation }.compactMap { corpus.entries[$0] }
+    let kinds = Site.Kind.allCases.compactMap { corpus.entries[$0] }
     let weights = kinds.map { $0.map(weight).max() ?? 0 }
     guard let best = weights.max() else { return nil }
-    // Mutation has diminishing returns: a large server has endless sites, but the best come first. Replicas also
-    // mask single-node faults.
+    // Mutation has diminishing returns: a large server has endless sites, but the best come first.
     let tries = Double(kinds.joined().reduce(0) { $0 + $1.tries })
+    let nodes = point.space.hosts.nodes.count
     let ofSites = min(best, Self.maxSiteWeight) / Double(nodes) * Self.halvingTries / (Self.halvingTries + tries)
     let ofProgress = corpus.entries[.progress]?.map(weight).max() ?? 0
     let mutationWeight = min(max(ofSites, ofProgress), Self.generationWeight)

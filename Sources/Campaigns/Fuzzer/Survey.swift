@@ -3,12 +3,12 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineText
 
-/// A run with one experiment, which fills rows of the resilience matrix.
-struct SurveyRun: Codable, Sendable {
-  /// What a row is about: a dependency, or a node on which nothing depends.
+/// A run with one experiment, which fills rows of the survey.
+package struct SurveyRun: Codable, Sendable {
+  /// What a row is about: a dependency, a node on which nothing depends, or the cluster.
   struct Subject: Codable, Sendable {
     let name: String
-    let dependency: Dependency?
+    var dependency: Dependency?
   }
 
   let point: Int
@@ -16,18 +16,28 @@ struct SurveyRun: Codable, Sendable {
   /// The dependencies of one node share the runs that affect the whole node.
   var subjects: [Subject]
   let trial: StoredTrial
+  /// The expected cost, as the virtual nanoseconds for which the baseline run would cost as much.
+  package let loadedNS: Int64
+
+  /// The name of its first row.
+  package var name: String { row(subjects[0]).name }
+
+  private func row(_ subject: Subject) -> HuntReport.MatrixRow {
+    HuntReport.MatrixRow(settings: trial.settings, dependency: subject.name, fault: experiment)
+  }
 
   /// Returns the rows for the result of this run.
   func rows(_ result: RunResult, _ record: TrialRecord) -> [HuntReport.MatrixRow] {
     // Connections that have gone silent stay open until a timeout, even in a correct program.
     let canLeak = result.scenario.faults.flatMap(\.actions).allSatisfy { $0.detectionTime == .zero }
     let leaks = canLeak ? result.recovery?.leaks.leaks ?? [] : []
-    return subjects.map { subject in
+    // A row is about its first fault. The others only expose its effect.
+    let first = result.scenario.faults.min { $0.id < $1.id }?.actions.first
+    let hadEffect = first.map { result.records(of: $0).contains(where: \.hadFullEffect) } ?? true
+    return zip(subjects, rows(record)).map { subject, outcome in
       let impact = ServiceImpact(result, on: subject.dependency)
-      var row = HuntReport.MatrixRow(
-        settings: trial.settings, dependency: subject.name, fault: experiment, verdict: record.verdict)
-      row.finding = record.symptoms.first?.id
-      row.hadEffect = record.hadFault || trial.faults.isEmpty
+      var row = outcome
+      row.hadEffect = hadEffect
       row.errors = impact.errors
       row.longestHangNs = impact.longestHang.count
       row.isHangUnfinished = impact.isHangUnfinished
@@ -38,77 +48,269 @@ struct SurveyRun: Codable, Sendable {
     }
   }
 
-  func hasFilled(_ row: HuntReport.MatrixRow) -> Bool {
-    row.settings == trial.settings && row.fault == experiment && row.dependency == subjects[0].name
+  /// Returns the rows without their measurements, which a run that crashed does not have.
+  func rows(_ record: TrialRecord) -> [HuntReport.MatrixRow] {
+    subjects.map { subject in
+      var row = row(subject)
+      row.verdict = record.verdict
+      row.finding = record.symptoms.first?.id
+      return row
+    }
   }
 }
 
-/// Plans the runs with which a hunt in services begins: each dependency alone under each kind of fault, then each
-/// distinct call, and then variations. Failing one call at a time follows "Service-Level Fault Injection Testing"
+/// Enumerates what a scenario declares, because it is small and finite: its dependencies, their calls, its actions, and
+/// the faults that it has requested. Failing one call at a time follows "Service-Level Fault Injection Testing"
 /// (Meiklejohn et al., 2021).
-struct Survey {
+package struct Survey {
+  private typealias Row = (subject: SurveyRun.Subject, name: String, trial: HuntTrial)
+
   /// The bounds of a fault's duration, which must outlast common timeouts even in a short scenario.
-  private static let durations = Nanoseconds.seconds(6)...Nanoseconds.seconds(30)
+  private static let dependencyFaultTimes = Nanoseconds.seconds(6)...Nanoseconds.seconds(30)
+  private static let longFaultTime = Nanoseconds.seconds(300)
   private static let repetitions: Int64 = 6
   /// Enough to exhaust a pool of the common size of ten connections.
   private static let instantRepetitions: Int64 = 12
+  /// A run of real programs is watched for about this long after its faults.
+  private static let settleTime = Nanoseconds.seconds(5)
+  /// While the clients back off, virtual time is cheaper by about this factor.
+  private static let idleDiscount: Int64 = 20
 
-  let point: HuntPoint
-  let dependencies: [Dependency]
+  private let point: HuntPoint
+  private let knowledge: Knowledge
+  private let dependencies: [Dependency]
+  private let seed: UInt64
 
-  private var start: Nanoseconds { (point.window.lowerBound + point.span / 8).rounded(downTo: .milliseconds(100)) }
-  private var length: Nanoseconds {
-    min(max(point.span / 2, Self.durations.lowerBound), Self.durations.upperBound).rounded(downTo: .seconds(1))
+  /// Returns the runs of all sweep points, in the order in which they are performed.
+  ///
+  /// - Parameter baseline: the corpus of the run without faults.
+  package static func runs(at points: [HuntPoint], dependencies: [Dependency], baseline: Corpus, seed: UInt64)
+    -> [SurveyRun]
+  {
+    let all = points.indices.map { index in
+      Survey(
+        point: points[index], knowledge: baseline.knowledge, dependencies: dependencies.assumed(atPoint: index),
+        seed: seed
+      ).runs(index: index)
+    }
+    return (0..<(all.map(\.count).max() ?? 0)).flatMap { rank in all.compactMap { $0.dropFirst(rank).first } }
   }
 
-  /// Returns the runs in the order in which they are performed.
-  ///
-  /// - Parameter index: the index of the sweep point.
-  func runs(index: Int) -> [SurveyRun] {
-    guard point.space.hasServices, !point.space.tracksMajority, !dependencies.isEmpty else { return [] }
-    let source = point.faultSource(victims: point.victims, dependencies: dependencies, Draws(seed: 0, stream: 0))
-    let planned = point.kinds.flatMap { kind in
-      source.targets.flatMap { target in
-        source.experiments(of: kind.type, on: target, lasting: length).map { (target: target, experiment: $0) }
-      }
-    }
+  private func runs(index: Int) -> [SurveyRun] {
+    let actions = point.plan.actions.indices
+    let rows =
+      actions.map(actionAlone) + dependencyRows + healingRows + clusterRows
+      + actions.compactMap(actionBeforeRestart)
+      + requestedFaults + actions.compactMap(actionUnderPartition)
+      + actions.flatMap { first in actions.dropFirst(first + 1).map { pair(first, $0) } }
     var runs: [SurveyRun] = []
-    for (target, experiment) in planned.sorted(by: { $0.experiment.rank < $1.experiment.rank }) {
-      guard experiment.course != .long || point.plan.longestOutage > length else { continue }
-      let subject = SurveyRun.Subject(
-        name: target.dependency?.name ?? point.space.hosts.name(of: target.node), dependency: target.dependency)
-      let trial = StoredTrial(trial(of: experiment), at: point)
+    for (subject, name, planned) in rows {
+      let trial = StoredTrial(planned, at: point)
       if let same = runs.firstIndex(where: { $0.trial == trial }) {
-        runs[same].subjects.append(subject)
-      } else {
-        runs.append(SurveyRun(point: index, experiment: experiment.name, subjects: [subject], trial: trial))
+        if runs[same].experiment == name { runs[same].subjects.append(subject) }
+        continue
       }
+      let duration = point.scenario(of: planned).duration
+      let loaded = min(duration, point.baseline.duration + Self.dependencyFaultTimes.upperBound)
+      let time = loaded + (duration - loaded) / Self.idleDiscount + (point.isReal ? Self.settleTime : .zero)
+      runs.append(
+        SurveyRun(point: index, experiment: name, subjects: [subject], trial: trial, loadedNS: time.count))
     }
     return runs
   }
 
-  private func trial(of experiment: Experiment) -> HuntTrial {
+  private var start: Nanoseconds { rounded(point.window.lowerBound + point.span / 8) }
+
+  /// Keeps the times of findings readable.
+  private func rounded(_ time: Nanoseconds) -> Nanoseconds {
+    let unit = [Nanoseconds.milliseconds(100), .milliseconds(1)].first { $0 * 4 <= time }
+    return unit.map(time.rounded(downTo:)) ?? max(time, Nanoseconds(1))
+  }
+
+  // MARK: Dependencies
+
+  private var dependencyRows: [Row] {
+    guard point.space.hasServices, !point.space.tracksMajority, !dependencies.isEmpty else { return [] }
+    let times = Self.dependencyFaultTimes
+    let length = min(max(point.span / 2, times.lowerBound), times.upperBound).rounded(downTo: .seconds(1))
+    let source = point.faultSource(victims: point.victims, dependencies: dependencies, Draws(seed: 0, stream: 0))
+    let targets = source.targets.filter { point.victims.contains($0.node) }
+    let planned = point.kinds.flatMap { kind in
+      targets.indices.flatMap { index in
+        // The nodes of a role may be shards, each of which matters. But its callers use the same code for all.
+        let isRepeated = targets[..<index].contains(where: targets[index].isLike)
+        let experiments = source.experiments(of: kind.type, on: targets[index], lasting: length)
+        return experiments.filter { !isRepeated || $0.rank == .common }.map {
+          (target: targets[index], experiment: $0)
+        }
+      }
+    }
+    return planned.sorted { $0.experiment.rank < $1.experiment.rank }.compactMap { target, experiment in
+      let name = target.dependency?.name ?? point.space.hosts.name(of: target.node)
+      return trial(of: experiment, lasting: length).map {
+        (SurveyRun.Subject(name: name, dependency: target.dependency), experiment.name, $0)
+      }
+    }
+  }
+
+  private func trial(of experiment: Experiment, lasting length: Nanoseconds) -> HuntTrial? {
+    let start = experiment.start ?? start
+    let brief = length / 4
+    let longest = point.plan.longestOutage
+    let periods: [(at: Nanoseconds, length: Nanoseconds)]
+    switch experiment.course {
+    case .once: periods = [(start, length)]
+    case .long, .longest:
+      guard longest > length else { return nil }
+      periods = [(start, experiment.course == .long ? min(longest, Self.longFaultTime) : longest)]
+    case .repeated where experiment.actions[0].isInstant:
+      periods = (0..<Self.instantRepetitions).map { (start + brief * $0, .zero) }
+    case .repeated: periods = (0..<Self.repetitions).map { (start + brief * 3 * $0, brief) }
+    }
     var trial = HuntTrial()
     trial.setup.isStartDurable = true
-    let brief = length / 4
-    let periods: [(at: Nanoseconds, length: Nanoseconds)] =
-      switch experiment.course {
-      case .once: [(start, length)]
-      case .long: [(start, point.plan.longestOutage)]
-      case .repeated where experiment.actions[0].isInstant:
-        (0..<Self.instantRepetitions).map { (start + brief * $0, .zero) }
-      case .repeated: (0..<Self.repetitions).map { (start + brief * 3 * $0, brief) }
-      }
     for period in periods {
       for action in experiment.actions { trial.add(action, at: period.at, for: period.length) }
       for action in experiment.briefActions { trial.add(action, at: period.at, for: brief) }
     }
     return trial
   }
-}
 
-extension Nanoseconds {
-  func rounded(downTo unit: Nanoseconds) -> Nanoseconds { unit * (count / unit.count) }
+  // MARK: The cluster
+
+  private var half: Nanoseconds { rounded(point.span / 2) }
+  private var downtime: Nanoseconds { rounded(point.span / 50) }
+  private var node: Selector { .hosts([point.victims[0]]) }
+  /// A power loss, or a crash if the scenario allows only that.
+  private var restartKind: HuntKind? { [.power, .crash].first(where: point.kinds.contains) }
+
+  private var restartOfAll: FaultAction? {
+    point.plan.targetsMinority ? nil : restartKind.map { .outage($0, of: .hosts(point.victims)) }
+  }
+
+  private var partition: FaultAction? {
+    let isPossible = point.kinds.contains(.partition) && !point.space.isSingleNode
+    return isPossible ? .partition(.isolate(point.leader ?? node)) : nil
+  }
+
+  /// Builds a row about the cluster. `build` adds faults at times that count from `start`.
+  private func row(_ name: String, isStartDurable: Bool = true, _ build: (inout HuntTrial) -> Void) -> Row {
+    var trial = HuntTrial()
+    trial.setup.isStartDurable = isStartDurable
+    build(&trial)
+    trial.faults = trial.faults.map { $0.delayed(by: start) }
+    if let end = trial.faults.map(\.ends).max(), end > point.window.upperBound { trial.setup.windowEnd = end }
+    // Later writes would hide lost ones.
+    let restart = trial.faults.first(where: \.action.stopsProcesses)?.begins
+    trial.setup.clientsStop = restart.flatMap { point.canStopClients(at: $0, trial.setup) ? $0 : nil }
+    trial.setup.seed = seed
+    return (SurveyRun.Subject(name: HuntReport.MatrixRow.cluster), name, trial)
+  }
+
+  /// The situations that every replicated or durable system claims to survive.
+  private var clusterRows: [Row] {
+    guard !point.space.hasServices || point.leader != nil else { return [] }
+    var rows: [Row] = []
+    if let partition {
+      rows.append(
+        row("partition of \(point.leader == nil ? "one node" : "the leader")") {
+          $0.add(partition, at: .zero, for: half)
+        })
+    }
+    if let restartOfAll {
+      rows.append(
+        row("restart of all nodes", isStartDurable: false) { $0.add(restartOfAll, at: half, for: downtime) })
+    }
+    if partition != nil, restartOfAll != nil, let restartKind, point.victims.count > 2 {
+      // Only a bare majority has the latest writes, and a quorum then forms with just one of its members.
+      let behind = Array(point.victims.prefix((point.victims.count - 1) / 2))
+      let restarted = point.victims[behind.count]
+      let informed = Array(point.victims.dropFirst(behind.count + 1))
+      rows.append(
+        row("restart of the only informed voter") { trial in
+          trial.add(.partition(.isolate(.hosts(behind))), at: .zero, for: half)
+          trial.add(.outage(restartKind, of: .hosts([restarted])), at: half, for: downtime)
+          trial.add(.partition(.isolate(.hosts(informed))), at: half, for: half * 2)
+        })
+    }
+    if point.space.clientsHoldState, point.kinds.contains(.pause), point.space.hosts.clients > 1 {
+      rows.append(row("pause of the clients") { $0.add(.pause(source.laterClients), at: .zero, for: half) })
+    }
+    return rows
+  }
+
+  private var source: FaultSource { builder(stream: 0).faultSource }
+
+  private func builder(stream: UInt64) -> ScheduleBuilder {
+    ScheduleBuilder(point, TrialSetup(), knowledge, dependencies: dependencies, Draws(seed: seed, stream: stream))
+  }
+
+  private var healingRows: [Row] {
+    point.healingPatterns.enumerated().map { position, pattern in
+      let schedule = builder(stream: UInt64(position))
+      schedule.trial.setup.isStartDurable = true
+      schedule.trial.setup.seed = seed
+      HealingFaults(schedule).add(pattern, isLong: point.isReal)
+      return (SurveyRun.Subject(name: HuntReport.MatrixRow.cluster), pattern.rawValue, schedule.trial)
+    }
+  }
+
+  /// Each form of the kinds in `hunt.with`, on one node of each role. The node restarts during the fault, because
+  /// recovery makes other calls.
+  private var requestedFaults: [Row] {
+    let roles = point.victims.grouped { Hosts.role(of: point.space.hosts.name(of: $0)) }
+    return roles.flatMap { role, nodes in
+      let node = Selector.hosts([nodes[0]])
+      return point.kinds.flatMap { $0.type.variants(on: node, source) }.map { name, action in
+        row(roles.count > 1 ? "\(name) in \(role)" : name) { trial in
+          trial.add(action, at: action.isInstant ? half / 2 : half / 4, for: half / 2)
+          guard let restartKind, !action.stopsProcesses else { return }
+          trial.add(.outage(restartKind, of: node), at: half / 2, for: downtime)
+        }
+      }
+    }
+  }
+
+  // MARK: Actions
+
+  /// Adds a declared action, and returns the time by which it has ended.
+  @discardableResult
+  private func add(action index: Int, at time: Nanoseconds, to trial: inout HuntTrial) -> Nanoseconds {
+    let branch = point.plan.actions[index]
+    trial.add(branch.action, at: time, for: branch.length.value(at: .max))
+    return time + max(trial.faults[trial.faults.count - 1].length, rounded(point.span / 8))
+  }
+
+  private func actionAlone(_ index: Int) -> Row {
+    row(point.actionNames[index]) { add(action: index, at: .zero, to: &$0) }
+  }
+
+  /// The action runs once under load and once without, and each time all nodes then recover from their disks.
+  private func actionBeforeRestart(_ index: Int) -> Row? {
+    guard let restartOfAll else { return nil }
+    return row("\(point.actionNames[index]), then a restart") { trial in
+      let first = add(action: index, at: .zero, to: &trial)
+      trial.add(restartOfAll, at: first, for: downtime)
+      let second = add(action: index, at: first + half / 2, to: &trial)
+      trial.add(restartOfAll, at: second, for: downtime)
+    }
+  }
+
+  private func actionUnderPartition(_ index: Int) -> Row? {
+    guard let partition else { return nil }
+    return row("\(point.actionNames[index]), under a partition") { trial in
+      let end = add(action: index, at: downtime, to: &trial)
+      trial.add(partition, at: .zero, for: max(half, end))
+    }
+  }
+
+  /// One run has both orders.
+  private func pair(_ first: Int, _ second: Int) -> Row {
+    row("\(point.actionNames[first]), with \(point.actionNames[second])") { trial in
+      var time = Nanoseconds.zero
+      for index in [first, second, first] { time = add(action: index, at: time, to: &trial) }
+    }
+  }
 }
 
 extension [Dependency] {

@@ -32,8 +32,13 @@ package struct TrialRecord: Codable, Sendable {
   package var recoveryNS: Int64?
   /// The ID of the finding that the run rechecked.
   package var recheck: String?
+  package var stage: HuntStage?
+  package var overrun: CostLimit.Overrun?
+  package var wasTooCostly = false
+  /// See `HuntPoint.outcomesOfActions`.
+  package var actions: [String: String?] = [:]
   package var feedback: RunFeedback?
-  /// Nil unless the run is an experiment on services, or their baseline run.
+  /// Nil unless the run belongs to the survey, or is the baseline run of services.
   package var matrix: [HuntReport.MatrixRow]?
   /// Nil unless the run has checked `no_leaks`.
   package var hasCheckedLeaks: Bool?
@@ -57,7 +62,9 @@ package struct TrialRecord: Codable, Sendable {
     for exit in result.allowedExits where !shows(exit.id) { self.symptoms.append(exit) }
     if verdict == .inconclusive { inconclusiveID = result.groupID }
     endedEarly = result.stop != .reached || result.recovery?.isComplete == false
-    mayHideFailure = result.mayHideFailure
+    overrun = result.overrun
+    wasTooCostly = result.wasTooCostly
+    mayHideFailure = result.mayHideFailure && !result.wasTooCostly
     isIdle =
       result.recovery?.hasObservedService == false && result.scenario.expectations == [.safety]
       && !result.scenario.settle.skipped.contains(.serviceRecovers)
@@ -74,14 +81,17 @@ package struct TrialRecord: Codable, Sendable {
       if action.stopsProcesses { restarts += occurrence.hosts.count }
       count(
         action.kind, on: Self.target(of: action, nodes: result.scenario.cluster.nodes.count),
-        hadEffect: record.hadEffect)
+        hadEffect: record.hadFullEffect)
     }
   }
+
+  /// The names of the rows of the survey that the run has filled.
+  package var rows: [String] { stage == .survey ? (matrix ?? []).map(\.name) : [] }
 
   package var hadFault: Bool { !effectiveKinds.isEmpty }
 
   /// The kinds of the faults that had an effect.
-  private var effectiveKinds: [String] { faults.filter { $0.effective > 0 }.map(\.kind) }
+  package var effectiveKinds: [String] { faults.filter { $0.effective > 0 }.map(\.kind) }
 
   /// Whether the run could have shown a failure of the named check, or of any check if the name is nil.
   package func hasMade(_ check: String?) -> Bool { isChecked && check.map(checks.contains) ?? true }
@@ -130,6 +140,11 @@ package struct TrialRecord: Codable, Sendable {
 }
 
 extension RunResult {
+  /// Returns the records of the faults that have this action.
+  func records(of action: FaultAction) -> [FaultRecord] {
+    zip(scenario.faults, recording.faults).filter { $0.0.actions.contains(action) }.map(\.1)
+  }
+
   /// The causes of the faults that had an effect. See `FaultAction.causes`.
   package var causes: [String] {
     let hosts = scenario.hosts

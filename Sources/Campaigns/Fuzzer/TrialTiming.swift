@@ -8,13 +8,14 @@ import FaultlineShrinker
 struct TrialTiming {
   /// The least time for which a service's workload continues after a fault whose effects may outlast it.
   private static let minAftermath = Nanoseconds.seconds(10)
-  /// By how much the number of operations may grow with a run of services.
-  private static let maxWorkGrowth: Int64 = 2
+  /// The duration of a fault after which the clients of services back off, unless the scenario is longer.
+  private static let backOffTime = Nanoseconds.seconds(30)
 
   private let point: HuntPoint
   /// The time at which steps end; nil if the run has none.
   private let stepsEnd: Nanoseconds?
-  private let waitsForEvents: Bool
+  private let hasOwnWindow: Bool
+  private let hasLongFault: Bool
   private let lastEnd: Nanoseconds
   private let longestDelay: Nanoseconds
   /// See `HuntedFault.detectionTime`.
@@ -29,13 +30,14 @@ struct TrialTiming {
     self.point = point
     let window = point.window(of: trial.setup)
     let faults = trial.faults
-    waitsForEvents = trial.setup.stepsEnd != nil
+    hasOwnWindow = trial.setup.windowEnd != nil
+    hasLongFault = faults.contains { $0.length > max(Self.backOffTime * 2, point.baseline.duration) }
     let expectedEnd = faults.filter(\.hasOpenStart).map(\.ends).max()
-    stepsEnd = expectedEnd.map { trial.setup.stepsEnd ?? min($0, window.upperBound) }
+    stepsEnd = expectedEnd.map { trial.setup.windowEnd ?? min($0, window.upperBound) }
     lastEnd = (faults.filter { !$0.hasOpenStart }.map(\.ends) + [stepsEnd ?? .zero]).max() ?? .zero
     detection = faults.map(\.action.detectionTime).max() ?? .zero
     // The steps of an episode that waits for events can overlap in any way.
-    let episodes = waitsForEvents ? Self.episodes(of: trial) : []
+    let episodes = hasOwnWindow && stepsEnd != nil ? Self.episodes(of: trial) : []
     let episodeDelays = episodes.map { $0.reduce(Nanoseconds.zero) { $0 + $1.action.longestWait } }
     let episodeLengths = episodes.map { min(window.upperBound, $0.reduce(Nanoseconds.zero) { $0 + $1.length }) }
     longestDelay = max(
@@ -57,7 +59,7 @@ struct TrialTiming {
       // The settle phase waits for a longer recovery, and ends as soon as the system has recovered.
       let overrun = max(.zero, lastEnd + point.span / 6 - point.window.upperBound)
       shift = min(needed, max(point.span / 2, longestDelay, Self.minAftermath)) - unused + overrun
-    } else if waitsForEvents {
+    } else if hasOwnWindow {
       let overrun = max(.zero, lastEnd - point.window.upperBound)
       shift = (point.isReal ? min(needed, point.span / 2) : needed) - unused + overrun
     }
@@ -68,9 +70,9 @@ struct TrialTiming {
     }
     scenario.moveEnd(
       by: shift.rounded(downTo: .milliseconds(1)),
-      evenIfUnobserved: lastEnd > point.window.upperBound && (point.space.hasServices || waitsForEvents))
-    if !waitsForEvents {
-      scenario.slowClients(by: scenario.duration.count / baseline.duration.count / Self.maxWorkGrowth)
+      evenIfUnobserved: lastEnd > point.window.upperBound && (point.space.hasServices || hasOwnWindow))
+    if hasLongFault, point.isReal, scenario.workload?.backOffAfter == nil {
+      scenario.workload?.backOffAfter = Self.backOffTime
     }
     if let stepsEnd, scenario.heals == .all { scenario.healAt = .zero + min(stepsEnd, scenario.duration) }
   }

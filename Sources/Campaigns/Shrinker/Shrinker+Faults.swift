@@ -14,30 +14,31 @@ extension Shrinker {
     hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
   }
 
-  /// Tries to shorten the scenario by cutting off its beginning and keeping only the last few faults. Doing so
-  /// changes the run's random choices, so each candidate is also tried with other seeds.
-  mutating func trimStart() {
-    let failure = Instant.zero + best.scenario.duration
-    for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
-      let last = best.scenario.faults.filter { $0.start < failure }.suffix(kept)
-      guard let first = last.first?.start, first > .zero + .seconds(2) else { continue }
-      let late = best.scenario.with(faults: Array(last)).beginning(at: first - .seconds(1))
-      if acceptFirst([late] + reseeded(late, 48), "start time") != nil { return }
-    }
-  }
-
   mutating func minimizeFaults() {
-    // A failure usually needs only one or two fault kinds, whose occurrences are spread over the run.
-    let all = best.scenario.faults
-    let kinds = Set(all.map { $0.actions[0].kind }).sorted()
-    if usesRealProcesses, kinds.count < all.count {
-      _ = minimize(kinds, "fault kinds") { scenario, kept in
-        scenario.with(faults: all.filter { kept.contains($0.actions[0].kind) })
-      }
-    }
+    halveLongSchedule()
     _ = minimize(best.scenario.faults, "faults") { $0.with(faults: $1) }
     minimizeBranches()
   }
+
+  /// Keeps only the later or the earlier half of a long schedule, for as long as that fails. The later half starts where
+  /// the schedule did, so that this run and all following ones are shorter.
+  private mutating func halveLongSchedule() {
+    while best.scenario.faults.count > Self.maxShortSchedule, !best.scenario.faults.contains(where: \.follows) {
+      let scenario = best.scenario
+      let (early, late) = (
+        scenario.faults.prefix(scenario.faults.count / 2), scenario.faults.dropFirst(scenario.faults.count / 2)
+      )
+      let gap = Nanoseconds.milliseconds((late[late.startIndex].start - early[0].start).count / 1_000_000)
+      var moved = scenario.with(faults: late.map { $0.delayed(by: .zero - gap) })
+      moved.moveEnd(by: .zero - gap)
+      let halves = [moved, scenario.with(faults: Array(late)), scenario.with(faults: Array(early))]
+      // Moving the faults changes all random choices anyway.
+      guard acceptFirst(halves + reseeded(moved, otherSeeds), "halves") != nil else { return }
+    }
+  }
+
+  /// The number of faults up to which removing single chunks is affordable.
+  static let maxShortSchedule = 8
 
   /// Removes unnecessary actions from repeating faults that could not be split into individual faults.
   private mutating func minimizeBranches() {
@@ -148,26 +149,6 @@ extension Scenario {
     }
   }
 
-  /// Returns the scenario with all times shifted so that `start` becomes time zero.
-  fileprivate func beginning(at start: Instant) -> Scenario {
-    let gone: Nanoseconds = start - Instant.zero
-    func moved(_ time: Instant) -> Instant { max(Instant.zero, time - gone) }
-    return changed {
-      $0.duration = $0.duration - gone
-      $0.healAt = moved($0.healAt)
-      if let workload = $0.workload {
-        $0.workload?.start = moved(workload.start)
-        $0.workload?.stop = max(moved(workload.stop), moved(workload.start) + Nanoseconds(1))
-        $0.workload?.only = nil
-      }
-      for index in $0.faults.indices {
-        guard case .once(let at, let until, let action) = $0.faults[index].schedule else { continue }
-        $0.faults[index].schedule = .once(at: moved(at), until: moved(until), action)
-      }
-      $0.nameFaults()
-    }
-  }
-
   /// Returns a copy of the scenario with its duration rounded up to a multiple of `unit` nanoseconds.
   func ending(onMultipleOf unit: Int64) -> Scenario {
     let end = Nanoseconds((duration.count + unit - 1) / unit * unit)
@@ -213,9 +194,9 @@ extension Shrinker {
     _ = acceptFirst((begun.count > 1 ? alone + suffixes : []) + [whole], "episodes")
   }
 
-  /// Ends the run soon after its last step, if it was planned for more episodes.
+  /// Ends the run soon after its last fault. Candidates that do not fail would otherwise run for the planned time.
   mutating func trimEnd() {
-    guard best.scenario.faults.contains(where: \.hasOpenStart), let run = details else { return }
+    guard let run = details else { return }
     let ends = run.recording.faults.flatMap(\.occurrences).map { ($0.due ?? $0.from) - run.recording.readyAt }
     guard let last = ends.max() else { return }
     // With another seed or build, the events come later.

@@ -153,10 +153,7 @@ package struct Shrinker {
     truncateAfterFailure()
     pinRandomizedSettings()
     // This needs many other seeds, and a run with real processes takes a second.
-    if !usesRealProcesses {
-      minimizeFaultsIfRare()
-      trimStart()
-    }
+    if !usesRealProcesses { minimizeFaultsIfRare() }
     while shouldContinue {
       let start = best.scenario
       truncateAfterFailure()
@@ -291,7 +288,7 @@ package struct Shrinker {
   /// The number of alternative seeds to try when a candidate scenario does not fail with its original seed.
   /// Removing an item changes later random choices, so the candidate may still fail with another seed. The shorter
   /// the run, the more seeds are tried.
-  private var otherSeeds: UInt64 {
+  var otherSeeds: UInt64 {
     guard triesOtherSeeds, !usesRealProcesses, test.witnesses.isEmpty else { return 0 }
     return min(32, max(2, test.budget / max(1, best.outline.events) * 2))
   }
@@ -546,11 +543,14 @@ extension Shrinker {
     -> (runs: Int, failures: Int)?
   {
     let original = best.scenario
+    // Such a run was planned for many faults.
+    let isLong = original.faults.count > Self.maxShortSchedule || original.faults.contains(where: \.hasOpenStart)
     isolateEpisode()
     removeLateFaults()
+    if isLong, usesRealProcesses { trimEnd() }
     if !usesRealProcesses { minimizeFaultsIfRare() }
     minimizeFaults()
-    trimEnd()
+    if isLong { trimEnd() }
     for index in best.scenario.faults.indices { simplifyAction(ofFault: index) }
     generalizeTargets(to: roles)
     let units = Self.roundUnits.filter { $0 * 8 <= original.duration.count }

@@ -16,6 +16,7 @@ package struct Hunt {
   /// The number of runs to add to each search; nil for as many as the time allows.
   package var runs: Int?
   package var isGuided = true
+  package var stages = HuntStage.allCases
   private let targets: [HuntTarget]
 
   /// Reads the scenarios. `seed` replaces their own seeds.
@@ -40,7 +41,7 @@ package struct Hunt {
       options.log(target.announcement)
       let deadline = campaign.deadline(scenariosLeft: targets.count - index)
       let search = try campaign.prepare(target.file) {
-        try HuntSearch(target, isGuided: isGuided, in: campaign, until: deadline)
+        try HuntSearch(target, isGuided: isGuided, stages: stages, in: campaign, until: deadline)
       }
       guard let search else { continue }
       searches.append(search)
@@ -98,8 +99,8 @@ private struct HuntTarget {
     let times = [points[0].window.lowerBound, points[0].window.upperBound].map { HumanFormat.moment($0.count) }
     var text =
       "Hunting in \(file.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(faultNames.joined(separator: ", "))."
-    if points.contains(where: { $0.canStretchRuns && $0.canComposeEpisodes }) {
-      text += " Some runs are longer, to fit more faults."
+    if points.contains(where: { $0.canStretchRuns }) {
+      text += " Most runs are longer, to fit more faults."
     }
     if !file.scenario.faults.isEmpty { text += " The scenario's own faults are ignored." }
     if points.count > 1 { text += " The search time is split across \(points.count) sweep points." }
@@ -123,6 +124,8 @@ private final class HuntSearch: Strategy {
   private let target: HuntTarget
   private let baseline: HuntBaseline
   private let baselineBehaviors: [UInt64]
+  /// The CPU time of the baseline run, as a fraction of its virtual time.
+  private let cpuPerVirtualTime: Double
   private var fuzzer: Fuzzer
   private let line: StatusLine
   private let points: [HuntPoint]
@@ -131,7 +134,7 @@ private final class HuntSearch: Strategy {
   private var options: CampaignOptions { trials.campaign.options }
 
   init(
-    _ target: HuntTarget, isGuided wantsGuidance: Bool, in campaign: TrialCampaign,
+    _ target: HuntTarget, isGuided wantsGuidance: Bool, stages: [HuntStage], in campaign: TrialCampaign,
     until deadline: ContinuousClock.Instant?
   ) throws {
     self.target = target
@@ -154,10 +157,12 @@ private final class HuntSearch: Strategy {
     failsBeforeFaults = points.count == 1 && baseline.exitsBeforeFaults
     if failsBeforeFaults { Terminal.log("A process exits before the fault window, so the search is skipped.\n") }
     fuzzer = Fuzzer(
-      points, seed: target.seed, isGuided: isGuided, shard: campaign.options.shard, budget: baseline.budget,
+      points, seed: target.seed, isGuided: isGuided, stages: stages, shard: campaign.options.shard,
+      budget: baseline.budget,
       baseline: &record)
     baselineBehaviors = record.feedback?.behaviors ?? []
     let summary = report.row.summary
+    cpuPerVirtualTime = Double(report.row.cpuNS) / Double(max(1, summary.virtualNS))
     trials = try ScenarioTrials(
       campaign,
       ScenarioFile(
@@ -215,6 +220,10 @@ private final class HuntSearch: Strategy {
     plan.expectsLeakCheck = points.contains(where: \.checksLeaks)
     plan.findsLeader = points.contains(where: \.countsFailovers)
     for mark in assertions { plan.assertions[mark.name] = mark.count > 0 }
+    plan.survey = fuzzer.survey.map(\.name)
+    plan.actions = points.flatMap(\.actionNames).distinct
+    plan.kinds = points.flatMap(\.generalKinds).map(\.name).distinct
+    plan.requestedKinds = points.flatMap(\.plan.added).map(\.name).distinct.filter(plan.kinds.contains)
     plan.rareEvents = baseline.rareEvents
     return plan
   }
@@ -226,17 +235,11 @@ private final class HuntSearch: Strategy {
     let start = ContinuousClock.now
     fuzzer.runsLeft = limit ?? .max
     fuzzer.accepted = trials.stored.ledger.accepted
-    fuzzer.inherited = trials.stored.inherited.compactMap { stored in
-      // The corpus only saves time, so a schedule that no longer fits the scenario is not missed.
-      guard let index = points.firstIndex(where: { $0.settings == stored.settings }),
-        let trial = try? stored.trial(at: points[index]), points[index].allows(trial)
-      else { return nil }
-      return (index, stored)
-    }
     fuzzer.resume(after: trials.stored.ledger.runs.filter { $0.number > 0 }.map { ($0.number, $0.record) })
-    if fuzzer.remainingExperiments > 0 {
-      let count = HumanFormat.count(UInt64(fuzzer.remainingExperiments), "run")
-      options.log("The hunt begins with \(count) that try one fault on one dependency or call.")
+    if case let survey = fuzzer.remainingSurvey, !survey.isEmpty {
+      let cpu = HumanFormat.duration(Int64(Double(survey.map(\.loadedNS).reduce(0, +)) * cpuPerVirtualTime))
+      options.log(
+        "The survey needs \(HumanFormat.count(UInt64(survey.count), "run")), or roughly \(cpu) of CPU time.")
     }
     var strategy = self
     let stop = try trials.campaign.store.run(
@@ -251,8 +254,6 @@ private final class HuntSearch: Strategy {
       return trials.hasTime
     }
     line.clear()
-    trials.stored.plan.remainingExperiments = fuzzer.remainingExperiments
-    trials.stored.inherited = fuzzer.inherited.map(\.trial)
     try trials.save()
     guard stop != .interrupted else {
       options.log(stop)
@@ -270,10 +271,7 @@ private final class HuntSearch: Strategy {
   func observe(_ report: RunReport, of job: FuzzJob) throws -> Bool {
     guard var record = report.record else { preconditionFailure("each run of a hunt has a record") }
     let point = points[job.point]
-    if record.verdict < .violation {
-      record.recheck = job.recheck
-      record.schedule = StoredTrial(try job.trial(at: point), at: point)
-    }
+    if record.verdict < .violation { try job.describeLoss(in: &record, at: point) }
     fuzzer.add(&record)
     let (shown, continues) = try trials.add(report, record, point: job.point)
     for finding in shown {
@@ -290,8 +288,10 @@ private final class HuntSearch: Strategy {
   // MARK: Findings
 
   func investigate() throws {
+    let coverage = try coverage()
+    trials.stored.plan.coverage = [idleNotice, coverage.gap].compactMap(\.self)
     trials.stored.plan.notices =
-      try [idleNotice].compactMap(\.self) + coverageNotices() + points.compactMap(\.uncheckedNotice).distinct
+      [coverage.behaviors].compactMap(\.self) + points.compactMap(\.uncheckedNotice).distinct
     try trials.investigate { run in
       try trial(of: run).map { $0.point.scenario(of: $0.trial) }
     } _: { finding, example, investigation in
@@ -310,34 +310,32 @@ private final class HuntSearch: Strategy {
     return (try stored.trial(at: point), point)
   }
 
-  /// Writes the uncalled functions to a file, and returns sentences about the coverage.
-  private func coverageNotices() throws -> [String] {
-    guard !failsBeforeFaults else { return [] }
+  /// Writes the uncalled functions to a file, and returns a sentence each about what was reached and what was not.
+  private func coverage() throws -> (behaviors: String?, gap: String?) {
+    guard !failsBeforeFaults else { return (nil, nil) }
     let seen = Set(baselineBehaviors + trials.stored.ledger.runs.flatMap { $0.record.feedback?.behaviors ?? [] })
-    // A simulated program has no behaviors unless it heals itself.
-    guard !seen.isEmpty || baseline.files != nil else { return [] }
+    // A simulated program has no behaviors.
+    guard let files = baseline.files else { return (nil, nil) }
     let behaviors =
       "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(baselineBehaviors.count) of them without faults."
     var counts: [String] = []
     var lines = ""
-    for file in (baseline.files ?? []).distinct {
+    for file in files.distinct {
       let missed = file.functions.filter { !seen.contains(ProgramFile.behavior(of: $0)) }
-      let called = file.functions.count - missed.count
-      guard called > 0 else { continue }
+      guard missed.count < file.functions.count else { continue }
       counts.append(
-        "\(HumanFormat.count(UInt64(called))) of \(HumanFormat.count(UInt64(file.functions.count))) in \(file.name)"
+        "\(HumanFormat.count(UInt64(missed.count))) of \(HumanFormat.count(UInt64(file.functions.count))) in \(file.name)"
       )
       lines += missed.sorted().map { "\(file.name) \($0)\n" }.joined()
     }
     guard !counts.isEmpty else {
-      let ignoresFunctions = target.points[0].plan.ignoredSignals.contains(.function)
-      let isExpected = baseline.files != nil && fuzzer.isGuided && !ignoresFunctions
-      return [behaviors]
-        + (isExpected
-          ? ["Function coverage is unavailable, because it requires native executables with symbols."] : [])
+      let reason = " Function coverage is unavailable, because it requires native executables with symbols."
+      return (behaviors + (fuzzer.isGuided ? reason : ""), nil)
     }
     let path = "\(options.directory)/unreached-\(target.file.scenario.name).txt"
     try OutputFile.write(lines.utf8, to: path)
-    return [behaviors, "Functions called: \(counts.listed).\(lines.isEmpty ? "" : " \(path) lists the others.")"]
+    return (
+      behaviors, lines.isEmpty ? nil : "Functions that were never called: \(counts.listed). \(path) lists them."
+    )
   }
 }

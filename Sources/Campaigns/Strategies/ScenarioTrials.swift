@@ -20,7 +20,6 @@ final class ScenarioTrials {
   typealias Reproducer = (inout KnownFinding, _ example: TrialRun, Investigation?) throws -> Scenario?
 
   private static let maxShrunkFindings = 8
-  private static let maxInheritedSchedules = 500
   /// The number of runs that a finding costs even without shrinking.
   private static let runsPerFinding = 4
   /// The number of seeds that `run` tries if there was no time to find out how many fail.
@@ -75,8 +74,6 @@ final class ScenarioTrials {
       build: Version.isExact ? Version.commit : Version.build, seeds: 0...0,
       points: points.map { .init(settings: $0, command: command) })
     set = try campaign.store.enter(plan, system, replacesPlan: true) {
-      let corpus = stored.ledger.runs.filter { $0.record.verdict == .pass }.compactMap(\.record.schedule)
-      stored.inherited = Array((stored.inherited + corpus.reversed()).distinct.suffix(Self.maxInheritedSchedules))
       stored.ledger.beginVersion()
       try stored.save(in: results)
     }

@@ -23,8 +23,15 @@ struct TrialPlan: Codable {
   var excluded: [String] = []
   /// The rows of the resilience matrix for the run without faults; nil without services.
   var baselineRows: [HuntReport.MatrixRow]?
-  /// The number of experiments on services that the last search did not get to.
-  var remainingExperiments: Int?
+  /// The names of the survey's runs, including those of other shards.
+  var survey: [String] = []
+  /// The names of the scenario's actions, and of the fault kinds that the hunt can inject.
+  var actions: [String] = []
+  var kinds: [String] = []
+  /// The kinds in `hunt.with`.
+  var requestedKinds: [String] = []
+  /// Sentences about the code that the runs have not reached.
+  var coverage: [String] = []
   /// Nil for a hunt.
   var crashes: CrashPlan?
   /// The shards whose runs the store has.
@@ -56,15 +63,12 @@ struct WrittenFiles {
 struct StoredTrials {
   var plan: TrialPlan { didSet { tellLedger() } }
   var ledger: FindingLedger
-  /// The schedules of earlier versions that remain to be replayed.
-  var inherited: [StoredTrial]
 
   private var scenario: String { ledger.scenario }
 
   /// Loads a scenario. `listed` has the entries of the findings file, if it is to replace the stored statuses.
   init(of scenario: String, in results: ResultSet, listed: [KnownFinding]? = nil) throws {
     plan = try results.notes(TrialPlan.self, "plan", of: scenario).first ?? TrialPlan()
-    inherited = try results.notes([StoredTrial].self, "corpus", of: scenario).first ?? []
     let findings = try results.notes(KnownFinding.self, "finding", of: scenario).sorted { $0.number < $1.number }
     ledger = FindingLedger(scenario: scenario, command: try results.kind().rawValue, findings: findings)
     tellLedger()
@@ -94,7 +98,7 @@ struct StoredTrials {
       ledger.findings[index].reproduction = nil
     }
     let findings = ledger.findings.map { ("finding", $0.id, $0 as any Encodable) }
-    try results.store(notes: findings + [("plan", "", plan), ("corpus", "", inherited)], of: scenario)
+    try results.store(notes: findings + [("plan", "", plan)], of: scenario)
   }
 
   /// The inconclusive runs by reason, the most frequent first.
@@ -115,13 +119,7 @@ struct StoredTrials {
     report.profile = HuntReport.Profile(runs.flatMap { $0.record.usage ?? [] })
     report.findings = ledger.report.map { describe($0.finding, $0.entry, written) }
     report.notices = plan.notices + report.tested.matrix.leakNotices
-    if let count = plan.remainingExperiments, count > 0 {
-      report.notices.append(
-        "The resilience matrix lacks \(HumanFormat.count(UInt64(count), "run")). Rerun the command to continue.")
-    }
-    if case let missed = report.tested.rareEvents.filter({ $0.runs == 0 }), !missed.isEmpty {
-      report.notices.append("Never reached: \(missed.map(\.name).joined(separator: ", ")).")
-    }
+    report.gaps = gaps(in: report.tested, runs.map(\.record))
     report.missingTrials = plan.crashes.map { $0.trials - runs.count }
     if let trials = plan.crashes?.trials, runs.count < trials {
       report.notices.append("\(trials - runs.count) of the \(trials) trials were not run.")
@@ -133,6 +131,48 @@ struct StoredTrials {
     report.verdict = .overall(
       report.findings.map(\.verdict) + [.pass], inconclusiveReasons: report.inconclusiveReasons)
     return report
+  }
+
+  /// Returns the actions that have not succeeded in any run.
+  private func idleActions(in records: [TrialRecord]) -> [String] {
+    let succeeded = Set(records.flatMap { $0.actions.filter { $1 == nil }.keys })
+    return plan.actions.filter { !succeeded.contains($0) }
+  }
+
+  /// Returns a sentence for each of the scenario's actions and requested faults that has tested nothing.
+  private func untestedDeclarations(in records: [TrialRecord]) -> [String] {
+    let actions = idleActions(in: records).map { name in
+      let failure = records.lazy.compactMap { $0.actions[name] ?? nil }.first
+      return
+        "The action “\(name)” never succeeded, so it was not tested.\(failure.map { " It first failed \($0)." } ?? "")"
+    }
+    let effective = Set(records.flatMap(\.effectiveKinds))
+    return actions
+      + plan.requestedKinds.filter { !effective.contains($0) }.map {
+        "`\($0)` is in `hunt.with`, but never had an effect. If `disks.budget` has prevented it, set that to `unlimited`."
+      }
+  }
+
+  private func gaps(in tested: HuntReport.Tested, _ records: [TrialRecord]) -> [String] {
+    let maxNames = 4
+    let effective = Set(records.flatMap(\.effectiveKinds))
+    let rows = tested.matrix.filter { $0.finding == nil && !$0.isPass }
+    let lists: [(String, [String])] = [
+      ("Rows of the survey that have not run", tested.missingRows),
+      ("Rows that were inconclusive", rows.filter { $0.verdict != .pass }.map(\.name)),
+      ("Rows whose faults had no effect", rows.filter { $0.verdict == .pass }.map(\.name)),
+      ("Actions that never succeeded", idleActions(in: records)),
+      ("Faults that never had an effect", plan.kinds.filter { !effective.contains($0) }),
+    ]
+    let sentences = lists.filter { !$1.isEmpty }.map { title, names in
+      let rest = names.count > maxNames ? "; and \(names.count - maxNames) more" : ""
+      return "\(title): \(names.prefix(maxNames).joined(separator: "; "))\(rest)."
+    }
+    let events = tested.rareEvents.filter { $0.runs == 0 }.map(\.name)
+    let stopped = UInt64(records.count(where: \.wasTooCostly))
+    return sentences + (events.isEmpty ? [] : ["Rare events: \(events.joined(separator: ", "))."])
+      + (stopped == 0 ? [] : ["The ends of \(HumanFormat.count(stopped, "run")), because of the limit on cost."])
+      + plan.coverage
   }
 
   private func describe(_ finding: KnownFinding, _ entry: HuntReport.Finding, _ written: WrittenFiles)
@@ -166,8 +206,20 @@ struct StoredTrials {
       sum.effective = counts.reduce(0) { $0 + $1.effective }
       return sum
     }.sorted { ($0.kind, $0.target) < ($1.kind, $1.target) }
-    let experiments = records.flatMap { $0.matrix ?? [] }
-    tested.matrix = experiments.isEmpty ? [] : (plan.baselineRows ?? []) + experiments
+    let rows = records.flatMap { record in
+      let finding = record.matrix == nil ? nil : ledger.finding(of: record)
+      return (record.matrix ?? []).map { original in
+        var row = original
+        row.finding = finding?.id ?? row.finding
+        row.isAccepted = finding?.status == .accepted
+        return row
+      }
+    }
+    tested.matrix = rows.isEmpty ? [] : (plan.baselineRows ?? []) + rows
+    let filled = Set(rows.map(\.name))
+    tested.missingRows = plan.survey.indices.filter {
+      !filled.contains(plan.survey[$0]) && (plan.isMerged || plan.shards[0].has($0 + 1))
+    }.map { plan.survey[$0] }
     tested.failovers = plan.findsLeader ? records.reduce(0) { $0 + $1.failovers } : nil
     tested.restarts = records.reduce(0) { $0 + $1.restarts }
     tested.automaticRestarts = records.reduce(0) { $0 + $1.automaticRestarts }
@@ -207,6 +259,14 @@ struct StoredTrials {
       return reasons
         + (count > 0 ? ["\(HumanFormat.count(UInt64(count), "trial")) had an inconclusive result."] : [])
     }
+    if !hasFailed, case let count = report.tested.missingRows.count, count > 0 {
+      reasons.append(
+        "The survey is unfinished: \(count) of its \(plan.survey.count) runs are missing. Rerun the command to continue."
+      )
+    } else if !hasFailed, plan.isMerged || plan.shards[0] == .whole {
+      // The runs of an action may belong to another shard.
+      reasons += untestedDeclarations(in: records)
+    }
     reasons += report.tested.assertions.filter { $0.runs == 0 }.map { "No run reached “\($0.name)”." }
     if case let unsettled = runs.filter(\.record.mayHideFailure), let first = unsettled.first {
       reasons.append(
@@ -237,7 +297,6 @@ extension ResultSet {
       let plans = try parts.flatMap { try $0.notes(TrialPlan.self, "plan", of: scenario) }
       guard var plan = plans.first else { continue }
       plan.shards = plans.flatMap(\.shards).distinct
-      plan.remainingExperiments = plans.compactMap(\.remainingExperiments).reduce(0, +)
       plan.isMerged = true
       try store(notes: [("plan", "", plan)], of: scenario)
     }

@@ -70,6 +70,12 @@ package struct FindingLedger {
     run.symptoms.allSatisfy { index(of: $0, in: run).map { findings[$0].status == .accepted } ?? false }
   }
 
+  /// Returns the finding to which the verdict of a run belongs; nil if it has not failed.
+  package func finding(of run: TrialRecord) -> KnownFinding? {
+    let all = run.symptoms.compactMap { index(of: $0, in: run) }.map { findings[$0] }
+    return all.first { $0.status != .accepted } ?? all.first
+  }
+
   /// Applies the user's file, which decides the status of each finding that it lists. Only it can accept a finding.
   package mutating func apply(_ listed: [KnownFinding]) {
     for index in findings.indices where findings[index].status == .accepted {
@@ -84,6 +90,7 @@ package struct FindingLedger {
       findings[index].status = entry.status
       findings[index].reason = entry.reason
       if entry.status == .accepted || !entry.causes.isEmpty { findings[index].causes = entry.causes }
+      if entry.status == .accepted { findings[index].rows = entry.rows }
       findings[index].check = entry.check ?? findings[index].check
       findings[index].isNew = false
       findings[index].isRegression = false
@@ -102,6 +109,7 @@ package struct FindingLedger {
       findings[index].isNew = false
       findings[index].isRegression = false
       findings[index].reproduction = nil
+      if findings[index].status != .accepted { findings[index].rows = [] }
     }
   }
 
@@ -117,7 +125,10 @@ package struct FindingLedger {
       if symptom.isSecondary, hasFailure, existing.map({ findings[$0].status == .fixed }) ?? true { continue }
       let index = existing ?? create(from: run, symptom)
       let id = findings[index].id
-      if findings[index].status != .accepted { hasFailure = true }
+      if findings[index].status != .accepted {
+        hasFailure = true
+        findings[index].rows = (findings[index].rows + run.record.rows.prefix(1)).distinct
+      }
       findings[index].check = findings[index].check ?? symptom.check
       reopen(index)
       if evidence[id] == nil { shown.append(findings[index]) }

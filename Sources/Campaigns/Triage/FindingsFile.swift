@@ -50,6 +50,8 @@ package enum FindingsFile {
     Key("reason", \.reason, .text, "Why the finding is accepted.")
     Key("under", \.causes, .list("faults such as `crash db`"), "The faults that a run must have to be accepted.")
       .written { !$0.causes.isEmpty }
+    Key("rows", \.rows, .list("names of rows"), "The rows of the survey that have failed, and may be accepted.")
+      .written { !$0.rows.isEmpty }
     Key("summary", \.summary, .text, "How the run failed.")
     Key("check", \.check, .text, "The check that a run must make to confirm a fix.")
     Key("found_by", \.command, .word(["hunt": "hunt", "crashes": "crashes"]), "The command that found it.")
@@ -65,6 +67,9 @@ package enum FindingsFile {
     guard finding.status == .accepted else { return }
     if finding.reason?.allSatisfy(\.isWhitespace) != false {
       throw try fields.required("status").error("an accepted finding needs a 'reason'")
+    }
+    if let rows = fields.optional("rows"), finding.rows.isEmpty {
+      throw rows.mismatch(expected: "at least one row to accept, or the status `open`")
     }
     guard finding.causes.isEmpty, finding.schedules.allSatisfy(\.faults.isEmpty) else { return }
     throw try fields.required("status").error(
@@ -90,6 +95,9 @@ package enum FindingsFile {
     Key<StoredTrial>(
       "clients_stop", .duration, "The time at which the clients stop.", get: { $0.setup.clientsStop },
       set: { $0.setup.clientsStop = $1 })
+    Key<StoredTrial>(
+      "faults_end", .duration, "The end of a fault window that is longer than the scenario's.",
+      get: { $0.setup.windowEnd }, set: { $0.setup.windowEnd = $1 })
     Key("durable_start", \.setup.isStartDurable, .flag, "Whether the first start is synced.")
       .written { $0.setup.isStartDurable }
     Key("allow_exits", \.setup.allowedExits, .list("finding IDs"), "The exits after which the run continues.")

@@ -45,6 +45,8 @@ package struct KnownFinding: Codable, Sendable {
   /// The faults under which it occurs, as `FaultAction.causes` names them. An acceptance covers only the runs that
   /// have all of them.
   package var causes: [String] = []
+  /// The rows of the survey that have shown it. If there are any, an acceptance covers no other row.
+  package var rows: [String] = []
   /// See `Symptom.check`.
   package var check: String?
   /// The command that found it, and that can tell whether it is fixed.
@@ -75,7 +77,10 @@ package struct KnownFinding: Codable, Sendable {
   var requiredCheck: String? { check ?? (RegisterSymptoms.ids.contains(symptom) ? "linearizable" : nil) }
 
   /// Whether a run has the faults of this finding. Nothing covers a run without faults.
-  func covers(_ run: TrialRecord) -> Bool { !causes.isEmpty && causes.allSatisfy(run.causes.contains) }
+  func covers(_ run: TrialRecord) -> Bool {
+    guard rows.isEmpty || run.rows.isEmpty else { return run.rows.contains(where: rows.contains) }
+    return !causes.isEmpty && causes.allSatisfy(run.causes.contains)
+  }
 
   package var fileName: String { "finding-\(number)" }
 

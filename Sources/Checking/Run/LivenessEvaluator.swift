@@ -147,12 +147,19 @@ struct LivenessEvaluator {
     return Finding(inconclusive: finding.name, "\(finding.detail) (\(alternativeCause))")
   }
 
+  /// The scenario's actions may be what satisfies a check, or what breaks it, so it must fail with and without them.
   private func failsWithoutFaults(_ finding: Finding, while shouldContinue: @escaping () -> Bool)
     throws(Interrupted) -> Bool
   {
     guard clients.hadFaults else { return true }
-    let baseline = try run.scenario.baseline(seed: run.seed, while: shouldContinue)
-    return baseline?.findings.contains { $0.name == finding.name && $0.outcome != .passed } == true
+    guard let withActions = run.scenario.withoutFaults else { return false }
+    for baseline in [withActions] + (withActions.faults.isEmpty ? [] : [withActions.changed { $0.faults = [] }]) {
+      let result = try Run(baseline, seed: run.seed, telemetry: .off).perform(progress: { _ in shouldContinue() })
+      guard result.findings.contains(where: { $0.name == finding.name && $0.outcome != .passed }) else {
+        return false
+      }
+    }
+    return true
   }
 
   /// Turns the first violation into an inconclusive finding if the system may not be its cause.

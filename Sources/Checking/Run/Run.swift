@@ -19,6 +19,8 @@ package struct Run: Sendable {
   /// Whether the run computes digests. A run without digests is faster, but cannot be compared with another run.
   package let digests: Bool
   package var requiredFaults = RequiredFaults.all
+  /// A run that this limit stops is inconclusive, like one that exceeds `budget`.
+  package var costLimit: CostLimit?
   /// False for the runs that confirm another one's violation of `no_harm`.
   private var confirmsHarm = true
   /// False in the run that tests whether a later date avoids a failure.
@@ -115,6 +117,8 @@ package struct Run: Sendable {
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> RunResult? where J.Watched == P {
       var tape = TapeRecorder()
       var passedLines = 0
+      var overrun: CostLimit.Overrun?
+      var nextCostCheck = CostLimit.eventsBetweenChecks
       while true {
         let left = min(simulation.eventsBetweenChecks, run.budget - simulation.events)
         let end = simulation.end
@@ -132,10 +136,17 @@ package struct Run: Sendable {
         let hasTrace = traces && simulation.events <= Run.maxRenderedEvents
         if traces, !hasTrace { simulation.dropTrace() }
         if stop == .reached, simulation.now < simulation.end { continue }
-        guard stop != .budget || simulation.events >= run.budget else { continue }
+        if let limit = run.costLimit, overrun == nil, simulation.events >= nextCostCheck {
+          nextCostCheck = simulation.events + CostLimit.eventsBetweenChecks
+          overrun = limit.overrun(of: simulation, run.scenario)
+        }
+        let isTooCostly = overrun.flatMap { run.costLimit?.knownOverruns.contains($0) } ?? false
+        guard stop != .budget || simulation.events >= run.budget || isTooCostly else { continue }
         var result = run.result(simulation, stop, checkpoints: tape.checkpoints) {
           progress(Progress(checkpoint))
         }
+        result?.overrun = overrun
+        result?.wasTooCostly = isTooCostly && stop == .budget
         if hasTrace { result?.recordedTrace = RecordedTrace(events: simulation.eventTrace()) }
         return result
       }
@@ -304,7 +315,7 @@ package struct Run: Sendable {
       crashPoints: processes?.crashPoints ?? [], observations: processes?.observations ?? [],
       files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,
       requiredFaults: requiredFaults, recovery: record,
-      usage: processes?.usage ?? [])
+      usage: checker.usage)
     if let remark = companion?.remark, let first = result.findings.firstIndex(where: { $0.outcome != .passed }) {
       result.findings[first].detail += " (\(remark))"
     }

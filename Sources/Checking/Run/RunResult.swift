@@ -66,6 +66,10 @@ package struct RunResult: Hashable, Sendable {
   package let recovery: RecoveryRecord?
   /// The work of the real processes, by node and phase.
   package var usage: [PhaseUsage] = []
+  /// Nil unless the run has exceeded its `CostLimit`.
+  package internal(set) var overrun: CostLimit.Overrun?
+  /// Whether the run was stopped because of `overrun`.
+  package internal(set) var wasTooCostly = false
   /// A description of the data loss that caused the failure; nil unless `diagnosed(while:)` identified one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
@@ -176,7 +180,9 @@ extension RunResult {
     if stop == .budget {
       found.append(
         Finding(
-          inconclusive: "event_budget", "the run was stopped at its limit of \(HumanFormat.count(events, "event"))")
+          inconclusive: "event_budget",
+          "the run was stopped \(wasTooCostly ? "for its cost after" : "at its limit of") \(HumanFormat.count(events, "event"))"
+        )
       )
     }
     return found

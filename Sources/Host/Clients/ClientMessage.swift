@@ -56,6 +56,14 @@ package struct ClientMessage {
   /// Whether the client replaced its connection after the operation.
   package var hasReconnected: Bool { fields["replaced"] == .truth(true) }
 
+  /// Throws if the message says that a response could not be parsed. That counts even after a timeout.
+  func requireValidReply(from server: String) throws(ProcessFailure) {
+    guard kind == .malformed else { return }
+    throw ProcessFailure(
+      violating: "replies-are-valid",
+      "got a late response from \(server) that cannot be parsed: \(fields["error"]?.description ?? "")", clues: [])
+  }
+
   var isConflict: Bool { kind == .fail && fields["error"]?.text?.hasPrefix("conflict") == true }
 
   /// Returns the failure of a client that wrote this message instead of what was expected.

@@ -91,6 +91,8 @@ final class ClientProgram {
         storeMethods = methods
       } else if state == .working {
         response = message
+      } else {
+        try message.requireValidReply(from: server)
       }
       state = .idle
     }

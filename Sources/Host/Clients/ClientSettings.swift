@@ -57,7 +57,7 @@ package struct ClientSettings: Hashable, Sendable {
       Key(
         "keep", \.isKept, .flag,
         "Whether the program of `command` and its client objects are kept after errors and timeouts. Set this to "
-          + "test whether a client library recovers."
+          + "test a client library: hunts then also fail its connections and calls."
       ).written { $0.isKept }
       let suite = SuiteSettings.keys(nodes)
       Key("suite", \.suite, suite.format, suite.explanation).listing(suite).otherwise("none")

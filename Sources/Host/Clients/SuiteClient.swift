@@ -16,7 +16,7 @@ package final class SuiteClient: Client {
   /// Listens on loopback, so that only the tests can reach it, and no fault can cut them off.
   private let server = HTTPServer(ip: SocketAddress.loopback, port: port)
   private var process: HostedProcess?
-  private var output = TestOutput()
+  private var output: TestOutput
   /// The tests that the API has started. What they print is not a result.
   private var reportedTests: Set<String> = []
   /// The line of output that most likely says why the current test, or the command, has failed.
@@ -25,6 +25,7 @@ package final class SuiteClient: Client {
   package init(_ settings: SuiteSettings, _ suite: SuiteRun) {
     self.settings = settings
     self.suite = suite
+    output = TestOutput(command: settings.command.line)
   }
 
   package var deadline: Instant {
@@ -50,6 +51,7 @@ package final class SuiteClient: Client {
         throw host.failure(after: end, of: process).attributedToClient
       }
       if let event = output.missingResults { suite.take(event, on: host) }
+      if output.deniesPasses { suite.discountPasses() }
       suite.isMisused = output.usageError != nil
       suite.finish(.ended(end), explanation: output.usageError ?? explanation?.line, on: host)
     } else if deadline <= host.clock {
@@ -70,6 +72,8 @@ package final class SuiteClient: Client {
     command.environment["PATH", default: ""] += ":\(MachineImage.toolDirectory)"
     // This matters only if pytest is told to ignore entry points.
     command.environment["PYTEST_PLUGINS"] = command.environment["PYTEST_PLUGINS"] ?? "faultline_faults"
+    // A `go test` in a script would otherwise repeat the result that it has cached on the host.
+    command.environment["GOFLAGS"] = "-count=1 " + (command.environment["GOFLAGS"] ?? "")
     command.environment["FAULTLINE_API"] = "http://127.0.0.1:\(Self.port)"
     if host.network.publishedPorts[ToxiproxySettings.defaultPort] == nil {
       host.tasks.append(Toxiproxy(besideAPI: Self.port, suite.proxyChanges))

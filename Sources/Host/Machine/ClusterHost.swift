@@ -114,7 +114,6 @@ final class ClusterHost: @unchecked Sendable {
     context.observer.awaitsCluster = !lifecycle.isReady
     context.log.recordsObservations = configuration.recordsObservations
     context.processes.launcher = program.launcher
-    if configuration.recordsObservations { values.onReport = { [unowned self] in observeState(changedFrom: $0) } }
   }
 
   var index: Int { context.index }
@@ -173,12 +172,6 @@ final class ClusterHost: @unchecked Sendable {
     server?.read(line)
     guard !context.log.takeAssertion(in: line), Value(line: line) == nil else { return }
     context.log.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
-  }
-
-  private func observeState(changedFrom old: [String: String]) {
-    func others() -> [NodeValues] { lifecycle.allHosts.filter { $0 !== self && $0.server != nil }.map(\.values) }
-    guard lifecycle.isReady, let (name, situation) = values.change(from: old, among: others()) else { return }
-    context.observer.observations.append(.state(changed: name, situation: "\(history.hasRestarted) \(situation)"))
   }
 
   // MARK: Operator actions

@@ -39,6 +39,9 @@ package struct MachineChecker: ProgramChecker {
   private var callLog: CallLog?
   package var group: GroupRecord? { groupRecorder?.record }
   package var processes: ProcessReport? { report }
+  package var usage: [PhaseUsage] {
+    startedHosts.flatMap { $0.context.processes.usage(of: $0.name, isClient: $0.index >= $0.cluster.nodes) }
+  }
   package var violations: [Violation] { report.violations }
   package var isViolated: Bool { report.endsRun }
 
@@ -213,9 +216,6 @@ package struct MachineChecker: ProgramChecker {
     report.valueNames = host?.configuration.monitor.missing.reported ?? []
     report.invariants = host?.configuration.monitor.results ?? [:]
     report.inconclusiveReasons += host?.configuration.monitor.missing.inconclusiveReasons ?? []
-    report.usage = startedHosts.flatMap {
-      $0.context.processes.finishUsage(of: $0.name, isClient: $0.index >= $0.cluster.nodes)
-    }
     report.tests = host?.lifecycle.suite?.results
     report.writtenFiles = host?.lifecycle.suite?.writtenFiles ?? [:]
     if let host {
@@ -258,6 +258,7 @@ package struct MachineChecker: ProgramChecker {
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
       phases.observeFaults(simulation.faultCount, at: simulation.now)
+      phases.paceClients(&simulation)
       if simulation.isDisturbed { system.hosts[0].configuration.monitor.observeFault() }
       control.advance(&simulation, system.hosts)
       requestedFaults?.advance(&simulation) { system.hosts[$0].obstacle }

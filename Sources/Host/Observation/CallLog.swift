@@ -18,10 +18,7 @@ package struct CallLog {
     let caller: Int
     let callee: Int
     let port: UInt16
-    /// The sequence number of the first byte that has not been sent yet.
-    var nextSequence: Int64 = 0
-    /// Whether the last packet was full, so that the next one continues its request.
-    var isWithinRequest = false
+    var splitter = RequestSplitter()
     /// The indices of the calls that wait for a response.
     var pending: [Int]
     /// The calls that the latest response belongs to.
@@ -29,8 +26,6 @@ package struct CallLog {
   }
 
   private static let maxCalls = 500_000
-  /// Smaller packets end a request. Any full segment is larger.
-  private static let fullPacketSize = 1_400
   /// A message that its sender follows by closing the connection, such as `QUIT`, needs no response.
   private static let maxFarewellTime = Nanoseconds.milliseconds(1)
   /// A response that a reset follows within this time has probably been cut short.
@@ -58,9 +53,8 @@ package struct CallLog {
       }
       return close(flow, at: now)
     }
-    let end = packet.sequence + Int64(packet.payload.count)
-    guard packet.kind == .data, end > connection.nextSequence else { return }
-    if !connection.isWithinRequest {
+    guard packet.kind == .data else { return }
+    if connection.splitter.beginsRequest(packet) {
       connection.pending.append(calls.count)
       let request = RequestText.name(of: packet.payload)
       calls.append(
@@ -68,8 +62,6 @@ package struct CallLog {
           from: connection.caller, to: connection.callee, port: connection.port, request: request, at: now))
       calls[calls.count - 1].isHTTP = RequestText.isHTTP(packet.payload)
     }
-    connection.nextSequence = end
-    connection.isWithinRequest = packet.payload.count >= Self.fullPacketSize
     connections[flow] = connection
   }
 
@@ -89,7 +81,7 @@ package struct CallLog {
     }
     if !pending.isEmpty, packet.kind == .data { connections[flow]?.answered = pending }
     connections[flow]?.pending = []
-    connections[flow]?.isWithinRequest = false
+    connections[flow]?.splitter.observeResponse()
   }
 
   /// Ends the calls on connections that the host has given up. After a timeout, no packet shows that.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineFuzzer
 import FaultlineRun
 import FaultlineStrategies
 
@@ -8,7 +9,8 @@ struct HuntCommand: ParsableCommand {
     commandName: "hunt", abstract: "Search for failures by fuzzing a scenario's fault schedule.",
     discussion: """
       Runs the cluster and its workload repeatedly with different faults, for 10 minutes unless --for or --runs is \
-      given. Each distinct failure becomes a finding with a stable ID, a shrunk scenario and an HTML report. Known \
+      given. A survey tries each dependency, call and action in turn, and the hunt is inconclusive until that is \
+      complete. Dense random faults and composed episodes get the rest of the time. Each distinct failure becomes a finding with a stable ID, a shrunk scenario and an HTML report. Known \
       findings are rechecked, and count as fixed once many nearby schedules have passed. The output directory gets \
       report.html, report.json and summary.md. Rerun the command to resume.
 
@@ -38,6 +40,12 @@ struct HuntCommand: ParsableCommand {
   @Flag(help: "Generate every run independently, without coverage guidance.")
   var independent = false
 
+  @Option(
+    help: ArgumentHelp(
+      "Use only these stages, separated by commas: survey, random, episodes, mutation. A hunt with only the survey ends "
+        + "when that is complete.", valueName: "names"), transform: HuntStage.list)
+  var stages: [HuntStage]?
+
   @OptionGroup(title: "Findings") var findings: FindingArguments
 
   @OptionGroup(title: "Campaign") var campaign: CampaignArguments
@@ -54,7 +62,19 @@ struct HuntCommand: ParsableCommand {
     if runs == nil { options.deadline = options.deadline ?? .now + Self.defaultTime }
     hunt.runs = campaign.slurmTask == nil ? runs : runs.map(options.shard.share)
     hunt.isGuided = !independent
+    hunt.stages = stages ?? hunt.stages
     FreedMemory.keepForNextRun()
     try campaign.finish(hunt.run(options, findings.options(campaign)), in: options.directory)
+  }
+}
+
+extension HuntStage {
+  fileprivate static func list(_ text: String) throws -> [HuntStage] {
+    try text.split(separator: ",", omittingEmptySubsequences: false).map { name in
+      guard let stage = HuntStage(rawValue: String(name)) else {
+        throw ValidationError("found '\(name)'; expected \(allCases.map(\.rawValue).joined(separator: ", "))")
+      }
+      return stage
+    }
   }
 }

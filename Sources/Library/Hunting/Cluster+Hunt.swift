@@ -110,6 +110,9 @@ extension ClusterSubject {
     if hunt.ledger.findings.isEmpty, let reason = TrialRecord.inconclusiveReason(about: records) {
       throw ClusterError("the hunt is inconclusive. \(reason)")
     }
+    if hunt.ledger.findings.isEmpty, !hunt.fuzzer.remainingSurvey.isEmpty {
+      throw ClusterError("the hunt is inconclusive. \(count) runs are too few to finish its survey.")
+    }
     return try hunt.ledger.findings.map { finding in
       let trial = try hunt.ledger.example(of: finding.id)?.record.schedule?.trial(at: point)
       guard let trial, let shrunk = try shrink(point.scenario(of: trial)) else {

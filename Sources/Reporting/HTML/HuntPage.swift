@@ -20,6 +20,12 @@ package struct HuntPage {
       for scenario in report.scenarios {
         let prefix = report.scenarios.count > 1 ? "\(scenario.name): " : ""
         for finding in scenario.findings { Self.add(finding, prefix, to: &html) }
+        if !scenario.gaps.isEmpty {
+          html.element("section class=\"tested\"") { html in
+            html.element("h2", prefix + HuntReport.gapsHeading)
+            html.element("ul") { html in for gap in scenario.gaps { html.element("li", gap) } }
+          }
+        }
         Self.addTested(in: scenario, prefix, to: &html)
         if let profile = scenario.profile { Self.add(profile, prefix, to: &html) }
       }

@@ -115,8 +115,10 @@ package struct HuntReport: Encodable, Sendable {
   package struct Tested: Encodable, Sendable {
     package var runsWithEffect = 0
     package var faults: [FaultCount] = []
-    /// The resilience matrix; empty unless the scenario has services.
+    /// The rows of the survey that have run. Those about dependencies are the resilience matrix.
     package var matrix: [MatrixRow] = []
+    /// The names of the rows that have not run.
+    package var missingRows: [String] = []
     /// Nil if the program has no known leader.
     package var failovers: Int?
     package var restarts = 0
@@ -200,7 +202,9 @@ package struct HuntReport: Encodable, Sendable {
     package var profile: Profile?
     /// The reasons why a pass cannot be trusted.
     package var inconclusiveReasons: [String] = []
-    /// Sentences about coverage, and about what was not checked.
+    /// Sentences about what was never tried or reached.
+    package var gaps: [String] = []
+    /// Sentences about leaks, and about what was not checked.
     package var notices: [String] = []
     /// The command that reproduces a run with the most frequent inconclusive result.
     package var inconclusiveExample: String?
@@ -217,6 +221,8 @@ package struct HuntReport: Encodable, Sendable {
       return runs.isEmpty ? total : "\(total): \(verdicts.inWords.map(\.words).joined(separator: ", "))"
     }
   }
+
+  package static let gapsHeading = "Never tried or reached"
 
   package let format = 1
   /// `hunt` or `crashes`.
@@ -282,10 +288,19 @@ extension HuntReport {
   private static func overview(of scenario: Scenario) -> [String] {
     var lines = ["\(scenario.name), \(scenario.counts)."]
     if !scenario.runs.isEmpty { lines.append(scenario.tested.effects) }
-    if !scenario.tested.matrix.isEmpty {
-      lines.append("\n" + TextTable(MatrixRow.headers, scenario.tested.matrix.table).text)
+    let rows = scenario.tested.matrix
+    let matrix = rows.filter { $0.dependency != MatrixRow.cluster }
+    if !matrix.isEmpty { lines.append("\n" + TextTable(MatrixRow.headers, matrix.table).text) }
+    if case let own = rows.filter({ $0.dependency == MatrixRow.cluster }), !own.isEmpty {
+      lines.append(
+        "Survey of the cluster: \(own.count(where: \.isPass)) of \(HumanFormat.count(UInt64(own.count), "row")) passed."
+      )
+      lines += own.filter { $0.finding != nil }.map {
+        "  \($0.result): \($0.fault)\($0.settings.isEmpty ? "" : " (\($0.settings))")".sanitizedLine
+      }
     }
     lines += scenario.notices
+    if !scenario.gaps.isEmpty { lines += ["\n\(gapsHeading):"] + scenario.gaps.map { "  \($0.sanitizedLine)" } }
     if let reason = scenario.tested.inconclusive.first {
       lines.append("Example of the most frequent inconclusive result: \(reason.name.sanitizedLine).")
       lines += scenario.inconclusiveExample.map { ["  \($0)"] } ?? []
@@ -293,7 +308,8 @@ extension HuntReport {
     return lines
   }
 
-  /// Returns a JUnit report with a test case for each finding, named by its ID, and one for each search.
+  /// Returns a JUnit report with a test case for each finding, named by its ID, one for each row of the survey, and
+  /// one for each search.
   package func junit(in directory: String) -> String {
     var xml = JUnitXML()
     for scenario in scenarios {
@@ -311,9 +327,29 @@ extension HuntReport {
         cases[cases.count - 1].name = command
       }
       xml.suite(scenario: scenario.name, settings: "", file: scenario.path, cases: cases)
+      let rows = Self.surveyCases(of: scenario)
+      if !rows.isEmpty {
+        xml.suite(scenario: "\(scenario.name) survey", settings: "", file: scenario.path, cases: rows)
+      }
     }
     xml.suite(inconclusiveReasons: scenarios.flatMap(\.inconclusiveReasons))
     return xml.text
+  }
+
+  private static func surveyCases(of scenario: Scenario) -> [JUnitXML.Case] {
+    func test(_ name: String, _ verdict: Verdict, _ sentence: String, _ finding: Finding? = nil) -> JUnitXML.Case {
+      var test = JUnitXML.Case(
+        seed: 0, verdict: verdict, fingerprint: finding?.id ?? "", sentence: sentence,
+        replay: finding?.reproduce ?? "", wallNS: 0)
+      test.name = name
+      return test
+    }
+    return scenario.tested.matrix.map { row in
+      let finding = scenario.findings.first { $0.id == row.finding }
+      let verdict =
+        row.isPass ? .pass : finding == nil || row.isAccepted ? .inconclusive : min(row.verdict, .violation)
+      return test(row.name, verdict, row.isPass ? "" : row.result, finding)
+    } + scenario.tested.missingRows.map { test($0, .inconclusive, "not run") }
   }
 
   /// The report as GitHub Flavored Markdown, for the summary of a CI job.
@@ -323,6 +359,9 @@ extension HuntReport {
     for scenario in scenarios {
       text += "\n### \(Self.escaped(scenario.name))\n\n\(scenario.counts). \(scenario.tested.effects)\n"
       text += scenario.inconclusiveReasons.map { "\n**Inconclusive:** \(Self.escaped($0))\n" }.joined()
+      if !scenario.gaps.isEmpty {
+        text += "\n**\(Self.gapsHeading):**\n\n" + scenario.gaps.map { "- \(Self.escaped($0))\n" }.joined()
+      }
       text += Self.table(
         ["finding", "state", "evidence", "failure"],
         scenario.findings.map { [$0.id, "\($0.mark) \($0.state.rawValue)", $0.status, $0.reason ?? $0.summary] })

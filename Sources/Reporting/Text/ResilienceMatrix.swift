@@ -2,16 +2,20 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 
 extension HuntReport {
-  /// What one kind of fault did to one dependency, in a run without other faults.
+  /// A row of the survey: what one experiment did, in a run without other faults.
   package struct MatrixRow: Codable, Sendable {
+    /// The `dependency` of the rows that are about all nodes.
+    package static let cluster = "cluster"
+
     /// The settings of the sweep point; empty without a sweep.
     package let settings: String
-    /// A name such as `api → db:5432`, or the name of a node on which nothing depends.
+    /// A name such as `api → db:5432`, the name of a node on which nothing depends, or `cluster`.
     package let dependency: String
     package let fault: String
-    package let verdict: Verdict
+    package var verdict = Verdict.inconclusive
     /// The ID of the failure.
     package var finding: String?
+    package var isAccepted = false
     package var hadEffect = true
     package var errors = 0
     package var longestHangNs: Int64 = 0
@@ -24,21 +28,25 @@ extension HuntReport {
     /// A sentence for each resource that grew with each repetition of the fault.
     package var leaks: [String] = []
 
-    package init(settings: String, dependency: String, fault: String, verdict: Verdict) {
+    package init(settings: String, dependency: String, fault: String) {
       self.settings = settings
       self.dependency = dependency
       self.fault = fault
-      self.verdict = verdict
     }
 
     package static let headers = [
-      "dependency", "fault", "errors", "longest hang", "recovery", "retry amplification", "result",
+      "target", "fault", "errors", "longest hang", "recovery", "retry amplification", "result",
     ]
 
     package var subject: String { settings.isEmpty ? dependency : "\(dependency) (\(settings))" }
 
+    /// Identifies the row in JUnit reports and in the findings file.
+    package var name: String { "\(subject): \(fault)" }
+    /// Whether the run has tested what the row names, and has passed.
+    package var isPass: Bool { verdict == .pass && hadEffect && finding == nil }
+
     package var result: String {
-      if let finding { return "✗ \(finding)" }
+      if let finding { return "\(isAccepted ? "○" : "✗") \(finding)" }
       return verdict != .pass ? "? inconclusive" : hadEffect ? "✓" : "no effect"
     }
 

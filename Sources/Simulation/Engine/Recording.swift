@@ -209,11 +209,11 @@ import FaultlineTelemetry
     Effect.allCases.contains { $0.isNoticeable && effects[$0.rawValue] > 0 }
   }
 
-  /// Whether this is a one-time fault that did not take full effect, which makes the run inconclusive. Either the
-  /// fault had no observable effect, or `DiskBudget` blocked it on at least one disk.
-  package var wasIneffective: Bool {
-    timed && !isRequested && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0)
-  }
+  /// Whether the fault had an observable effect, and `DiskBudget` did not block it on any disk.
+  package var hadFullEffect: Bool { hadEffect && effects[Effect.disksSpared.rawValue] == 0 }
+
+  /// Whether this is a one-time fault that did not take full effect, which makes the run inconclusive.
+  package var wasIneffective: Bool { timed && !isRequested && !hadFullEffect }
 }
 
 /// The results of a run, from which reports and output files are generated.

@@ -345,6 +345,14 @@ extension Simulation {
   /// Whether a fault is active, or an action has left the cluster partially changed.
   package var isDisturbed: Bool { !faults.active.isEmpty || canResumeActions }
 
+  /// The planned period of the active fault that began first; nil if no fault is active.
+  package var oldestFaultPeriod: Range<Instant>? {
+    faults.active.first.map { fault in
+      let occurrence = faults.records[fault.index].occurrences[fault.occurrence]
+      return occurrence.from..<max(occurrence.from, occurrence.due ?? end)
+    }
+  }
+
   /// The number of faults that have begun so far.
   package var faultCount: Int { faults.records.reduce(0) { $0 + $1.occurrences.count } }
 

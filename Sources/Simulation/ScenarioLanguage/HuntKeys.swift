@@ -24,24 +24,16 @@ extension HuntPlan {
     Key("clock_error", \.clockError, .positiveDuration, "The maximum wall-clock error that the hunt introduces.")
     Key(
       "longest_outage", \.longestOutage, .duration(.zero ... .seconds(86_400)),
-      "How long the long outages of a service's dependencies last, or `0s` for none. The run grows to fit them."
+      "How long a dependency is down in its long outage, or `0s` for no long faults. The run grows to fit it."
     ).written { $0.longestOutage != HuntPlan().longestOutage }
     Key(
       "actions", ["type": "array", "items": ScenarioSchema.fault(FaultParameters.branch)],
       "Custom faults to inject, in `one_of` syntax: `[{run: {nodes: leader, command: etcdctl defrag}}]`."
     ).otherwise("none")
     Key(
-      "weights", \.weights, .weights, "The relative weights of fault kinds, from 1 to 1000, such as `{power: 20}`."
-    )
-    .written { !$0.weights.isEmpty }.otherwise("by kind")
-    Key(
       "vary", \.variedSettings, .variedSettings,
       "Settings for which each run draws a value from a range or a list, such as `{workload.keys: 1..20}`."
     ).written { !$0.variedSettings.isEmpty }.otherwise("none").page("how-to/hunt.md#vary-settings")
-    Key(
-      "ignore_signals", \.ignoredSignals, .words("signals"), "The kinds of feedback to switch off, for experiments."
-    )
-    .written { !$0.ignoredSignals.isEmpty }.otherwise("none").page("reference/hunt-strategy.md#feedback")
   }
 
   init(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
@@ -99,20 +91,4 @@ extension Format<[HuntKind]> {
     read: { field throws(ScenarioError) in try field.oneOrMore("a list of fault kinds").map(HuntKind.read) },
     write: { Tree.list($0.map { .plain($0.name) }) },
     schema: ["type": "array", "items": ["enum": .words(HuntKind.known.map(\.name))]])
-}
-
-extension Format<[HuntKind: Int]> {
-  fileprivate static let weights = Format(
-    read: { field throws(ScenarioError) in
-      let fields = try FieldReader(field.value, name: field.name, keys: HuntKind.known.map(\.name))
-      var weights: [HuntKind: Int] = [:]
-      for kind in HuntKind.known {
-        if let weight = fields.optional(kind.name) { weights[kind] = Int(try weight.integer(in: 1...1_000)) }
-      }
-      return weights
-    },
-    write: { weights in
-      Tree.map(HuntKind.known.compactMap { kind in weights[kind].map { (kind.name, .number($0)) } })
-    },
-    schema: ["type": "object", "additionalProperties": ["type": "integer"]])
 }

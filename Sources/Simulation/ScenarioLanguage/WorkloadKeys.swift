@@ -93,6 +93,10 @@ extension Scenario.WorkloadPlan {
         "The timeout of an operation, including its retries. If no response arrives in time, the outcome is unknown."
       )
       Key(
+        "back_off_after", \.backOffAfter, .positiveDuration,
+        "Once a fault has lasted this long, the clients of real programs slow down until it is about to end."
+      ).otherwise("never")
+      Key(
         "sessions", \.usesSessions, .flag,
         "Whether clients of `raft-kv` write within sessions, so that a retried request is applied only once.")
       Key(

@@ -12,15 +12,11 @@ package struct HuntPlan: Hashable, Sendable {
   package var exemptNodes: [String] = []
   /// The maximum wall-clock error that the hunt may introduce.
   package var clockError = Nanoseconds.milliseconds(200)
-  /// The duration of a long outage of a dependency; zero for no long outages.
-  package var longestOutage = Nanoseconds.seconds(300)
+  /// The duration of the longest outage of a dependency; zero for no long outages.
+  package var longestOutage = Nanoseconds.seconds(3_600)
   /// Custom faults defined by the scenario, which a hunt injects alongside its built-in faults.
   package var actions: [PlannedFault.Branch] = []
   package var variedSettings: [VariedSetting] = []
-  /// The kinds of feedback that the hunt does not use, for experiments.
-  package var ignoredSignals: [HuntSignal] = []
-  /// The weights that replace `HuntTraits.weight`.
-  package var weights: [HuntKind: Int] = [:]
 
   package init() {}
 
@@ -28,17 +24,6 @@ package struct HuntPlan: Hashable, Sendable {
   package func allows(_ kind: HuntKind) -> Bool {
     (!kind.type.isDestructive || added.contains(kind)) && !removed.contains(kind)
   }
-}
-
-/// A kind of feedback from earlier runs that guides a hunt.
-package enum HuntSignal: String, CaseIterable, Codable, Sendable {
-  case call, line, function, progress
-  /// A step of a remediation, together with the kinds of the faults that are active.
-  case remediation
-  /// A change of a node's role, term, snapshot or members, together with how its values relate to those of the others.
-  case state
-  /// How often the events for which steps waited have occurred.
-  case aim
 }
 
 /// Marks a scenario as the reproduction of a finding.

@@ -41,8 +41,6 @@ package struct ProcessObservation: Hashable, Sendable {
     case function(String)
     /// The program satisfied an assertion or reported progress toward one. A higher score means more progress.
     case progress(String, score: Double)
-    /// A value such as the term or role has changed. `situation` describes the node relative to the others.
-    case state(changed: String, situation: String)
     /// The node has become the leader, or is no longer the leader.
     case leads(Bool)
   }
@@ -163,8 +161,6 @@ package struct ProcessReport: Sendable {
   package var failovers = 0
   /// The results of the settle and verify phases; nil unless the run completed all phases.
   package var settling: SettleReport?
-  /// The work of the real processes, by node and phase.
-  package var usage: [PhaseUsage] = []
 
   package init() {}
 

@@ -34,6 +34,8 @@ package protocol ProgramChecker: Checker {
   func checkPolicy(_ programs: [Watched], at end: Instant) -> Violation?
   /// The report on real processes; nil if the nodes are simulated.
   var processes: ProcessReport? { get }
+  /// The work of the real processes so far, by node and phase.
+  var usage: [PhaseUsage] { get }
   /// The history of the consensus group so far; nil if its members are unknown or were not recorded.
   var group: GroupRecord? { get }
   /// The items, such as rumors or changes, that must propagate to all nodes.
@@ -52,6 +54,7 @@ extension ProgramChecker {
   package mutating func finish(at end: Instant) {}
   package func checkPolicy(_ programs: [Watched], at end: Instant) -> Violation? { nil }
   package var processes: ProcessReport? { nil }
+  package var usage: [PhaseUsage] { [] }
   package var group: GroupRecord? { nil }
   package var spreads: [Spread] { [] }
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] { [] }

@@ -172,6 +172,8 @@ package struct Scenario: Hashable, Sendable {
     package var pacing = Pacing.rate(milliPerSecond: 0)
     /// The time after which a client considers the outcome of an operation unknown.
     package var timeout = Nanoseconds.seconds(1)
+    /// The duration of a fault after which the clients of real programs slow down; nil if they never do.
+    package var backOffAfter: Nanoseconds?
     /// The time at which clients start invoking operations.
     package var start = Instant.zero
     package var stop: Instant

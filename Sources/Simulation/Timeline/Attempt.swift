@@ -18,6 +18,8 @@ package struct Attempt: Hashable, Sendable {
     package let name: StaticText
     /// Whether this is a transaction with a write. A system that rejects all writes can still commit the others.
     package var isWritingTransaction = false
+    /// The method and the URL of a plain request. Each has its own errors, unlike the keys of a store.
+    package var request: Value?
     /// The node whose health is checked; nil for operations.
     package var node: Int?
 
@@ -104,7 +106,7 @@ package enum Subject: Hashable, Sendable {
     switch self {
     case .server(let name): "operation on \(name)"
     case .kind(let kind):
-      kind.node.map { "health check of \(names[$0])" }
+      kind.node.map { "health check of \(names[$0])" } ?? kind.request.map { "request `\($0)`" }
         ?? (kind.isWritingTransaction ? "transaction with a write" : "`\(kind.name)`")
     case .client(let client): "operation of \(names[client])"
     case .kindOnServer(let kind, let name): "\(Subject.kind(kind).phrase(names)) on \(name)"
@@ -210,6 +212,7 @@ package struct AttemptLog: Sendable {
     if event.operation >= RequestID.firstProbe { attempt.origin = .probe }
     for field in event.fields {
       switch field.name {
+      case "key" where event.name == "request": attempt.kind.request = field.value
       case "key": attempt.key = field.value
       case "server": attempt.server = field.value.text
       case "thread": attempt.thread = field.value

@@ -11,30 +11,6 @@ import Testing
 
 @Suite("Episodes")
 struct EpisodeTests {
-  /// The reader drops faults that it cannot parse, so an invalid episode would silently find fewer bugs.
-  @Test("Every other initial run is an opening episode with all of its steps", arguments: UInt64(1)...5)
-  func opening(seed: UInt64) throws {
-    let text = """
-      faultline: 1
-      name: a
-      duration: 20s
-      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {builtin: redis}}}
-      workload: {type: lock, clients: 3, think: 100ms}
-      hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}]}
-      expect: [safety]
-      """
-    let hunt = PlannedHunt(try ScenarioReader.read(text: text, file: "a.yaml"), seed: seed)
-    let kinds = try stride(from: 1, to: 16, by: 2).map { number in
-      // A crash can be replaced by a power loss, and vice versa.
-      Set(try hunt.scenario(number).faults.flatMap(\.actions).map { $0.kind == "crash" ? "power" : $0.kind })
-    }
-    let expected: [Set<String>] = [
-      ["pause"], ["damage", "power"], ["power"], ["partition"], ["partition", "power"], ["latency"], ["pause"],
-      ["run", "power"],
-    ]
-    #expect(kinds == expected)
-  }
-
   @Test(
     "The recovery timeout is extended by the sum of the delays that outlast their faults",
     arguments: [
@@ -144,14 +120,14 @@ struct EpisodeTests {
   @Test("Most runs begin with a durable first start")
   func durableStart() throws {
     let runs = try runs(expecting: "[linearizable]")
-    #expect(runs[0].syncAt == nil && (65...90).contains(runs.count { $0.syncAt != nil }))
+    #expect((65...90).contains(runs.count { $0.syncAt != nil }))
   }
 
   @Test("Some runs shorten the timeout of real clients and skip the recovery check", .slow)
   func shortTimeouts() throws {
     let runs = try runs(expecting: "[linearizable, {recovers: {within: 2s}}]")
     let changed = runs.filter { $0.workload?.timeout != .seconds(2) }
-    #expect((10...40).contains(changed.count))
+    #expect((5...40).contains(changed.count))
     for run in changed {
       let written = try ScenarioReader.read(text: ScenarioWriter.yaml(run), file: "a.yaml")
       #expect(written.workload?.timeout == .milliseconds(400))

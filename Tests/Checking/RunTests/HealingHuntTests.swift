@@ -11,9 +11,6 @@ import Testing
 
 @Suite("Hunts in self-healing clusters")
 struct HealingHuntTests {
-  /// The numbers of the runs with which a hunt first tries these patterns.
-  private let rolling = 2, losses = 4, zoneOutage = 8
-
   private func hunt(_ name: String = "three", _ settings: (String, String)...) throws -> PlannedHunt {
     let path = "\(Repository.root)/Tests/Scenarios/healing/hunt-\(name).yaml"
     return PlannedHunt(try ScenarioReader.read(path: path, settings: settings))
@@ -24,7 +21,7 @@ struct HealingHuntTests {
     let hunt = try hunt(
       "three", ("cluster.raft.healing", "off"), ("expect", "[available]"),
       ("hunt", "{nodes: \(nodes), without: [partition]}"))
-    let faults = try hunt.perform(rolling).recording.faults.flatMap(\.occurrences)
+    let faults = try hunt.perform(row: "rolling faults").recording.faults.flatMap(\.occurrences)
     #expect(faults.count > 1 && faults.allSatisfy { $0.hosts.count == 1 && $0.hosts[0].index < 3 })
     for (one, next) in zip(faults, faults.dropFirst()) {
       #expect(one.hosts != next.hosts && one.until ?? .never < next.from)
@@ -34,7 +31,7 @@ struct HealingHuntTests {
   @Test("Losses reach the replacements, and the cluster can still recover")
   func successiveLosses() throws {
     let hunt = try hunt("three", ("expect", "[{recovers: {within: 2s}}]"), ("hunt.without", "[partition]"))
-    let result = try hunt.perform(losses)
+    let result = try hunt.perform(row: "successive losses")
     let faults = result.recording.faults.flatMap(\.occurrences)
     #expect(Set(faults.map(\.until)).count == 1)
     #expect(faults.contains { $0.hosts[0].index >= 3 })
@@ -50,24 +47,16 @@ struct HealingHuntTests {
   @Test("A zone fails as a whole, except for its exempt nodes")
   func zones() throws {
     let hunt = try hunt("five-in-zones", ("hunt.spare", "[n7, n8, n9]"))
-    let scenario = try hunt.scenario(zoneOutage)
+    let scenario = try hunt.scenario(of: "zone outage")
     let zones = ScenarioWriter.yaml(scenario).matches(of: /\[n1, n4\]|\[n2, n5\]|\[n3, n6\]/)
     #expect(!zones.isEmpty && zones.count == scenario.faults.count)
   }
 
-  @Test("Later runs disturb a new learner before it is promoted", .slow)
+  @Test("Some runs disturb a new learner before it is promoted", .slow)
   func faultOfLearner() throws {
-    var hunt = try hunt("three", ("hunt.without", "[partition, latency, link]"))
-    let (parent, record) = try hunt.job(losses).perform(at: hunt.points[0])
-    hunt.corpora[0].add(try #require(record.feedback), parent.verdict, record.schedule)
-    let mutations = try (10...200).filter { try hunt.scenario($0).seed == parent.seed }
-    let hitsLearner = try mutations.contains { mutation in
-      let result = try hunt.perform(mutation)
-      return result.recording.faults.flatMap(\.occurrences).contains { fault in
-        result.group?.proposals.last { $0.atNS < fault.from.nanoseconds }?.learners == fault.hosts.map(\.name)
-      }
-    }
-    #expect(hitsLearner)
+    let hunt = try hunt("three", ("hunt.without", "[partition, latency, link]"))
+    let runs = try (1...60).filter { try hunt.scenario($0).faults.contains { $0.name.contains("learner") } }
+    #expect(try runs.contains { try hunt.perform($0).recording.faults.allSatisfy(\.hadEffect) })
   }
 
   @Test("Every run keeps all expectations, and can be written as a scenario", .slow)

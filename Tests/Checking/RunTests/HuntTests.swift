@@ -95,15 +95,9 @@ struct HuntRunTests {
     #expect(try registers("{put: 100%}").count == 1)
   }
 
-  @Test("In a minority-only hunt, leader faults start at the same time and exclude faults on other nodes", .slow)
+  @Test("In a minority-only hunt, only the survey targets the leader, because it is then the only target", .slow)
   func minority() throws {
-    let ofLeader = try runs(("hunt.nodes", "minority")).filter { $0.faults.contains { $0.name.contains("leader") } }
-    #expect(ofLeader.count >= 10)
-    for run in ofLeader {
-      #expect(run.faults.allSatisfy { $0.name.contains("leader") })
-      let starts = run.faults.map { if case .once(let at, _, _) = $0.schedule { at } else { Instant.never } }
-      #expect(Set(starts).count == 1)
-    }
+    #expect(try runs(("hunt.nodes", "minority")).allSatisfy { !$0.faults.contains { $0.name.contains("leader") } })
   }
 
   @Test("The recovery timeout starts after the latest possible arrival of a delayed message", .slow)
@@ -136,8 +130,8 @@ struct HuntShareTests {
 
   /// Decodes run feedback from the JSON format that a hunt stores.
   private func feedback(kinds: [String] = [], _ fields: String = #""sites": []"#) throws -> RunFeedback {
-    let steps = #"{"attempts": [], "electionTimes": [], "valueNames": [], "roleFunctions": []}"#
-    let text = #"{"point": 0, "cost": 1000, "kinds": \#(kinds), "behaviors": [], "steps": \#(steps), \#(fields)}"#
+    let known = #""point": 0, "cost": 1000, "behaviors": [], "electionTimes": [], "valueNames": []"#
+    let text = #"{\#(known), "kinds": \#(kinds), \#(fields)}"#
     return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
 

@@ -158,7 +158,7 @@ struct BuiltInClientTests {
 
   @Test("A hunt's profile separates first starts from restarts, and has no client processes", .slow)
   func profile() throws {
-    let workspace = try Self.workspace("http", [Self.http("200 OK")], "hunt: {weights: {crash: 1000}}")
+    let workspace = try Self.workspace("http", [Self.http("200 OK")], "hunt: {without: [power]}")
     let result = try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--out", "out", "--set", "duration=3s")
     let report =
       try JSONSerialization.jsonObject(with: Data(workspace.file("out/report.json").utf8)) as? [String: Any]

@@ -127,7 +127,7 @@ struct ActionTests {
     arguments: [
       ("{at: 1s, for: 3s, crash: n1}, {at: 2s, run: {nodes: n1, command: 'true'}}", "on n1: it is down"),
       ("{at: 1s, run: {nodes: n2, command: 'echo no space; false'}}", "no space"),
-      ("{at: 1s, for: 3s, upgrade: {nodes: all}}", "when the time was over"),
+      ("{at: 1s, for: 3s, upgrade: {nodes: all}}", "when its time (`for`) was over"),
       ("{every: 2s, between: [0s, 8s], one_of: [{run: {nodes: n1, command: 'echo mistyped; false'}}]}", "mistyped"),
     ])
   func failure(faults: String, reason: String) throws {

@@ -202,8 +202,9 @@ struct FindingTests {
       try project.build(macros)
       return try project.states("hunt", "store.yaml", "--runs=5", "--fresh", "--no-report", "--fail-fast")
     }
-    try project.accept("recovers-late")
-    #expect(try hunt("SLOW_RESTART") == (0, ["recovers-late": "accepted"]))
+    let late = "recovers-late-connection-refused"
+    try project.accept(late)
+    #expect(try hunt("SLOW_RESTART") == (0, [late: "accepted"]))
     #expect(try hunt("SLOW_RESTART", "NO_SYNC").states["lost-write"] == "new")
     let hung = try hunt("HUNG_RESTART")
     #expect(hung.status == 1 && hung.states.contains { $0.key.contains("recovers-") && $0.value == "new" })

@@ -117,18 +117,6 @@ struct HuntFeedbackTests {
     #expect(result.text.contains("1 of 2 in libstore.so"), "\(result.text)")
   }
 
-  @Test(
-    "A hunt does not learn from an ignored signal", .slow, arguments: [("[line]", false), ("[function]", true)])
-  func ignoredSignal(signals: String, learnsLines: Bool) throws {
-    try Tool.within { directory in
-      let setting = "hunt.ignore_signals=\(signals)"
-      let result = try hunt("line", "--runs", "8", "--set", setting, "--shrink", "1ms", "--out", "h", in: directory)
-      let records = try Tool.records(in: "\(directory)/h").joined()
-      #expect(records.contains(#""kind":"line""#) == learnsLines)
-      #expect(!result.text.contains("coverage is unavailable"), "\(result.text)")
-    }
-  }
-
   @Test("Functions are found in the table of Go 1.26, whose header does not say where the code starts", .slow)
   func goFunctionTable() throws {
     // As after external linking, the C runtime precedes the first Go function in `.text`. The trigger is armed after

@@ -45,7 +45,7 @@ struct HuntTests {
   @Test("A hunt reports a damaged store, and rejects a directory that another campaign is using", .slow)
   func storedRows() throws {
     try Tool.within { directory in
-      let arguments = ["hunt", Tool.leaderCrash, "--runs", "2", "--out", "h"]
+      let arguments = ["hunt", Tool.leaderCrash, "--runs", "6", "--out", "h"]
       try Tool.run(arguments, in: directory)
       try Tool.query(#"UPDATE trials SET record = replace(record, '"point":0', '"point":7')"#, in: "\(directory)/h")
       let damaged = try Tool.run(arguments, in: directory)
@@ -56,20 +56,16 @@ struct HuntTests {
     }
   }
 
-  @Test("The runs are the same on any number of cores, in shards, and after resuming", .slow)
+  @Test("The runs are the same on any number of cores, and after resuming", .slow)
   func deterministic() throws {
     try Tool.within { directory in
       let path = [Tool.leaderCrash]
       _ = try hunt(path, "--runs", "12", "--jobs", "1", "--out", "whole", in: directory)
       for _ in 1...2 { _ = try hunt(path, "--runs", "6", "--jobs", "3", "--out", "later", in: directory) }
-      for part in 1...2 {
-        _ = try hunt(path, "--runs", "6", "--shard", "\(part)/2", "--out", "p\(part)", in: directory)
-      }
-      try Tool.run("merge", "p1", "p2", "--out", "parts", in: directory)
       let whole = try trials("whole", in: directory)
       #expect(
-        try whole.count == 12 && trials("later", in: directory) == whole && trials("parts", in: directory) == whole)
-      let reports = try ["whole", "later", "parts"].map {
+        try whole.count == 12 && trials("later", in: directory) == whole)
+      let reports = try ["whole", "later"].map {
         try hunt(path, "--runs", "0", "--out", $0, in: directory).output
       }
       #expect(Set(reports).count == 1, "\(reports)")
@@ -117,13 +113,13 @@ struct HuntTests {
     arguments: [("{put: 50%, get: 50%}", true), ("{put: 100%}", false)])
   func changedWorkload(mix: String, isChanged: Bool) throws {
     let settings = ["--set", "workload={rate: 20/s, mix: \(mix)}", "--set", "expect=[safety]"]
-    let result = try Tool.within { try hunt([Tool.leaderCrash] + settings, "--runs", "1", in: $0) }
+    let result = try Tool.within { try hunt([Tool.leaderCrash] + settings, "--stages", "survey", in: $0) }
     #expect(result.status == 0 && result.errors.contains("change the workload") == isChanged, "\(result.text)")
   }
 
   @Test("A finding that has not been shrunk lists only its last faults")
   func manyFaults() throws {
-    let options = ["--set", "hunt={without: [power]}", "--seed", "1", "--runs", "1", "--shrink", "1ms"]
+    let options = ["--set", "hunt={without: [power]}", "--stages", "random", "--runs", "2", "--shrink", "1ms"]
     let result = try Tool.within { try Tool.run(["hunt"] + Self.lazy + options, in: $0) }
     #expect(result.output.contains("earlier faults, and then:"), "\(result.text)")
     #expect(result.output.count { $0 == "↯" } == 12)
@@ -203,11 +199,55 @@ struct HuntTests {
     #expect(result.status == 1 && result.output.contains("↯ run “touch mark”"), "\(result.text)")
   }
 
-  @Test("The first run of a hunt injects a simultaneous power loss on all nodes", .slow, arguments: 1...3)
-  func pattern(seed: Int) throws {
-    try Tool.within { directory in
-      _ = try hunt(Self.lazy, "--runs", "1", "--seed", "\(seed)", "--no-report", "--out", "h", in: directory)
-      #expect(try trials("h", in: directory).first?.hasPrefix("1 violation") == true)
+  @Test("The survey restarts all nodes, which reveals lost syncs with any seed", .slow, arguments: 1...3)
+  func restart(seed: Int) throws {
+    let result = try Tool.within {
+      try hunt(Self.lazy, "--stages", "survey", "--seed", "\(seed)", "--no-report", in: $0)
     }
+    #expect(result.status == 1 && result.output.contains(": restart of all nodes\n"), "\(result.text)")
+  }
+
+  @Test("An unfinished survey is inconclusive, and resuming or merging shards completes it", .slow)
+  func unfinishedSurvey() throws {
+    try Tool.within { directory in
+      let path = [Tool.leaderCrash]
+      let first = try hunt(path, "--runs", "2", "--out", "h", in: directory)
+      #expect(first.status == 2 && first.output.contains("2 of its 3 runs are missing"), "\(first.text)")
+      #expect(try hunt(path, "--runs", "4", "--out", "h", in: directory).status == 0)
+      _ = try hunt(path, "--runs", "1", "--shard", "1/2", "--out", "p1", in: directory)
+      #expect(try hunt(path, "--stages", "survey", "--shard", "2/2", "--out", "p2", in: directory).status == 0)
+      #expect(try Tool.run("merge", "p1", "p2", "--out", "partial", in: directory).status == 2)
+      _ = try hunt(path, "--stages", "survey", "--shard", "1/2", "--out", "p1", in: directory)
+      #expect(try Tool.run("merge", "p1", "p2", "--out", "whole", in: directory).status == 0)
+    }
+  }
+
+  @Test(
+    "An action that never succeeds has not been tested", .enabled(if: ServerRun.isSupported),
+    arguments: [("false", Int32(2)), ("true", 0)])
+  func failingAction(command: String, status: Int32) throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: sleep 999}", "settle: {skip: service-recovers}",
+      "hunt: {actions: [{run: {nodes: n1, command: '\(command)'}}]}")
+    let result = try workspace.faultline("hunt", "run.yaml", "--stages", "survey")
+    #expect(result.status == status && result.output.contains("never succeeded") == (status == 2), "\(result.text)")
+  }
+
+  @Test("So has a requested fault that the disk budget always prevents", .slow, .enabled(if: ServerRun.isSupported))
+  func preventedFault() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: sleep 999}", "settle: {skip: service-recovers}", "hunt: {with: [wipe]}")
+    let result = try workspace.faultline("hunt", "run.yaml", "--stages", "survey")
+    #expect(result.status == 2 && result.output.contains("`wipe` is in `hunt.with`"), "\(result.text)")
+  }
+
+  @Test("A check that an action breaks is violated, also among other faults", .enabled(if: ServerRun.isSupported))
+  func harmfulAction() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: sleep 999}", "settle: {skip: service-recovers}",
+      "faults: [{at: 100ms, for: 100ms, pause: n1}, {at: 500ms, run: {nodes: n1, command: touch broken}}]",
+      "expect: [eventually: {command: test ! -e broken, within: 100ms}]")
+    let result = try workspace.faultline("run", "run.yaml")
+    #expect(result.status == 1, "\(result.text)")
   }
 }

@@ -60,9 +60,9 @@ struct ServiceHuntTests {
   func fixedVersion() throws {
     let workspace = try workspace(bug: "none", "settle: {within: 20s}")
     let first = try hunt(workspace, runs: 2, "--out", "fixed")
-    #expect(first.status == 0 && first.text.contains("The resilience matrix lacks"), "\(first.text)")
-    let rest = try hunt(workspace, runs: 28, "--out", "fixed")
-    #expect(rest.status == 0 && !rest.text.contains("lacks"), "\(rest.text)")
+    #expect(first.status == 2 && first.text.contains("The survey is unfinished"), "\(first.text)")
+    let rest = try hunt(workspace, runs: 99, "--stages", "survey", "--out", "fixed")
+    #expect(rest.status == 0 && !rest.text.contains("have not run"), "\(rest.text)")
     #expect(rest.text.ranges(of: "long outage").count == 1 && rest.text.contains("lost response: blpop jobs"))
     #expect(try workspace.faultline("compare", "fixed", "fixed", "--threshold", "errors=+0").status == 0)
 
@@ -75,12 +75,31 @@ struct ServiceHuntTests {
     #expect(try workspace.faultline("compare", "fixed", "broken", "--threshold", "failures=+9").status == 2)
   }
 
+  @Test("Accepting the failure of one row does not accept that of another row with the same fault", .slow)
+  func acceptedRow() throws {
+    let workspace = try workspace(bug: "gives-up", "settle: {within: 20s}")
+    #expect(try hunt(workspace, runs: 2, "--update-findings").status == 1)
+    let path = "\(workspace.directory)/findings.yaml"
+    let findings = try String(contentsOfFile: path, encoding: .utf8)
+    try #require(findings.contains(#"rows: ["worker → db:6379: long outage"]"#), "\(findings)")
+    try findings.replacing("status: open", with: "status: accepted\n    reason: rare")
+      .write(toFile: path, atomically: true, encoding: .utf8)
+    #expect(try hunt(workspace, runs: 2, "--fresh").status == 2)
+
+    try Self.worker.replacing("-lt 40", with: "-lt 1")
+      .write(toFile: "\(workspace.directory)/worker.sh", atomically: true, encoding: .utf8)
+    let result = try hunt(workspace, runs: 2, "--fresh", "--junit", "j.xml")
+    let junit = try String(contentsOfFile: "\(workspace.directory)/j.xml", encoding: .utf8)
+    #expect(result.status == 1 && junit.contains(/name="worker → db:6379: crash".*<failure/), "\(junit)")
+    #expect(junit.contains(/name="worker → db:6379: long outage".*<skipped/), "\(junit)")
+  }
+
   @Test("A hunt leaves out the faults that the scenario rules out", .slow)
   func excludedFaults() throws {
     let workspace = try workspace(bug: "none", "hunt: {without: [partition, latency, pause, power]}")
     let byAddress = Self.worker.replacing("host=db", with: "host=10.0.0.1")
     try byAddress.write(toFile: "\(workspace.directory)/worker.sh", atomically: true, encoding: .utf8)
-    let result = try hunt(workspace, runs: 7)
+    let result = try hunt(workspace, runs: 99, "--stages", "survey")
     #expect(result.status == 0 && result.text.contains("long outage"), "\(result.text)")
     #expect(!result.text.contains("new address") && !result.text.contains("forgotten"), "\(result.text)")
   }
@@ -111,6 +130,28 @@ struct ServiceHuntTests {
       workspace, runs: 2, "--set", "cluster.roles.pod={server: {command: sleep 100000}}", "--set",
       "cluster.roles.worker.server.network_of=pod")
     #expect(result.status == 1 && result.text.contains("worker → db:6379 long outage"), "\(result.text)")
+  }
+
+  @Test(
+    "A fault can select a call by its position",
+    arguments: [
+      ("lose_request: {nodes: db, request: 2}", "1 0 1"), ("lose_response: {nodes: db, request: 2}", "1 1 1"),
+    ])
+  func position(fault: String, executed: String) throws {
+    let script = """
+      sleep 1
+      for key in one two six; do redis-cli -h db incr $key >/dev/null 2>&1 || echo failed $key; done
+      echo executed $(for key in one two six; do redis-cli -h db exists $key; done)
+      exec sleep 999
+      """
+    let workspace = try Workspace(
+      """
+      roles: {db: {server: {command: [redis-server, --protected-mode, 'no'], ready: {port: 6379}}},
+      app: {server: {command: sh /scenario/app.sh}}}
+      """, "faults: [{at: 100ms, for: 5s, \(fault)}]", files: ["app.sh": script])
+    _ = try workspace.run()
+    #expect(try workspace.log("| failed").map { $0.suffix(3) } == ["two"])
+    #expect(try workspace.log("executed \(executed)").count == 1)
   }
 
   @Test("A node finds its present address in `/etc/hosts`")

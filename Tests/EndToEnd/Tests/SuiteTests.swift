@@ -130,6 +130,13 @@ struct SuiteTests {
       ("echo '=== RUN TestA'; echo '...--- PASS: TestA (0s)'", 0, "TestA passed"),
       ("faults start '{slow: {nodes: c1, each: 1h}}'", 2, "host of the tests"),
       ("faults start '{crash: ecko}'; true", 2, "a fault of the tests was rejected"),
+      ("echo ok 1 - suite; echo '# pass 0'", 2, "none of its tests ran"),
+      (
+        "echo 'ERROR: m (unittest.loader._FailedTest.m)'; echo 'FAIL: test_a (m.T)'; false", 1,
+        "test_a (m.T) failed"
+      ),
+      ("echo $GOFLAGS | grep -q -e -count=1", 0, "passed"),
+      ("echo import nowhere >test_a.py; pytest-3 test_a.py", 2, "No module named"),
       ("echo Ran 2 tests; echo 'OK (skipped=2)'", 2, "no test ran"), ("pytest-3 missing.py", 2, "it never worked"),
     ] as [(String, Int32, String)])
   func scripts(script: String, status: Int32, message: String) throws {

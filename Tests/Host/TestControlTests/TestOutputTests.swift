@@ -5,7 +5,7 @@ import Testing
 @Suite("The output of test runners")
 struct TestOutputTests {
   private func results(in text: String) -> [String] {
-    var output = TestOutput()
+    var output = TestOutput(command: "python3 ./race.py")
     let events =
       text.split(separator: "\n", omittingEmptySubsequences: false).map { output.event(in: String($0)) } + [
         output.missingResults
@@ -26,13 +26,24 @@ struct TestOutputTests {
     "A missing file blames the command line only if no test has run",
     arguments: [
       ("FileNotFoundError: No such file\nRan 2 tests\nFAILED (errors=1)", false),
+      ("FileNotFoundError: [Errno 2] No such file or directory: 'lock'", false),
+      ("python3: can't open file '/app/race.py'", true),
+      ("testing: invalid regexp for element 0 of -test.run", true),
       ("python3: No module named pytst", true),
       ("ERROR: tset (unittest.loader._FailedTest.tset)\nRan 1 test\nFAILED (errors=1)", true),
     ])
   func usage(text: String, isMisused: Bool) {
-    var output = TestOutput()
+    var output = TestOutput(command: "python3 ./race.py")
     for line in text.split(separator: "\n") { _ = output.event(in: String(line)) }
     #expect((output.usageError != nil) == isMisused)
+  }
+
+  @Test("A Rust test that exits the process cannot hide an earlier failure")
+  func earlyExit() { #expect(results(in: "running 2 tests\ntest a ... FAILED") == ["the command failed"]) }
+
+  @Test("What a Go test prints is not a result", arguments: ["1..5", "not ok 1 - b", "--- FAIL: b (0.00s)"])
+  func printedResults(line: String) {
+    #expect(results(in: "=== RUN   a\n\(line)\n--- PASS: a (0.00s)") == ["a passed"])
   }
 
   @Test("Results that a TAP plan has announced in vain are a failure")
@@ -40,6 +51,9 @@ struct TestOutputTests {
 
   @Test(
     "A run without tests has not passed",
-    arguments: ["testing: warning: no tests to run\nPASS", "running 0 tests\ntest result: ok. 0 passed; 0 failed"])
+    arguments: [
+      "testing: warning: no tests to run\nPASS", "running 0 tests\ntest result: ok. 0 passed; 0 failed",
+      "a: test\n1 test, 0 benchmarks",
+    ])
   func noTests(text: String) { #expect(results(in: text) == ["the command skipped"]) }
 }

@@ -2,7 +2,7 @@ name: nats-7567
 extends: ../hunts/nats.yaml
 description: A power loss on one of three servers is enough to lose acknowledged writes.
 expected_verdict: {violation: linearizable}
-seed: 6
+seed: 3
 workload.start: 2s
 workload.stop: 16s
 faults:

@@ -13,6 +13,6 @@ cluster:
         command: sh /scenario/programs/postgres.sh
         ready: {line: ready to accept connections}
   server:
-    client: {command: /opt/services/bin/orders}
+    client: {command: /opt/services/bin/orders, keep: true}
 workload: {type: set-full, clients: 2, think: 500ms, timeout: 15s}
 expect: [safety]

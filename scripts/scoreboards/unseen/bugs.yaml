@@ -1,8 +1,7 @@
 # The held-out bugs. README.md explains the keys. This file is not a scenario.
 systems:
   - name: pysyncobj-0.3.7
-    hunt: [unseen/pysyncobj, cluster.server.environment.VERSION=0.3.7]
-    invariants:
+    hunt:
       - unseen/pysyncobj-invariants
       - cluster.server.environment.VERSION=0.3.7
       - 'expect=[safety, linearizable, {eventually: {command: bash /scenario/admin.sh members, within: 30s}}, {agree: {value: checksum, for_each: applied}}]'
@@ -21,8 +20,7 @@ systems:
         reproduced: true
 
   - name: pysyncobj-0.3.11
-    hunt: [unseen/pysyncobj, cluster.server.environment.VERSION=0.3.11]
-    invariants:
+    hunt:
       - unseen/pysyncobj-invariants
       - cluster.server.environment.VERSION=0.3.11
       - 'expect=[safety, linearizable, {agree: {value: checksum, for_each: applied}}, {monotonic: {value: matched}}]'
@@ -45,8 +43,7 @@ systems:
         reproduced: false
 
   - name: pysyncobj-0.3.14
-    hunt: [unseen/pysyncobj, cluster.server.environment.VERSION=0.3.14]
-    invariants:
+    hunt:
       - unseen/pysyncobj-invariants
       - cluster.server.environment.VERSION=0.3.14
       - 'expect=[safety, linearizable, {agree: {value: checksum, for_each: applied}}]'
@@ -59,8 +56,7 @@ systems:
         reproduced: false
 
   - name: pysyncobj-0.3.15
-    hunt: [unseen/pysyncobj, cluster.server.environment.VERSION=0.3.15]
-    invariants: [unseen/pysyncobj-invariants, cluster.server.environment.VERSION=0.3.15]
+    hunt: [unseen/pysyncobj-invariants, cluster.server.environment.VERSION=0.3.15]
     bugs:
       - name: pysyncobj-201
         report: https://github.com/bakwc/PySyncObj/issues/201
@@ -72,8 +68,7 @@ systems:
         reproduced: true
 
   - name: raftos
-    hunt: [unseen/raftos]
-    invariants: [unseen/raftos-invariants, 'expect=[safety, linearizable, {monotonic: {value: matched}}]']
+    hunt: [unseen/raftos-invariants, 'expect=[safety, linearizable, {monotonic: {value: matched}}]']
     bugs:
       - name: raftos-25
         report: https://github.com/zhebrak/raftos/issues/25
@@ -88,8 +83,7 @@ systems:
         reproduced: true
 
   - name: raftos-lenient
-    hunt: [unseen/raftos, cluster.server.environment.ON_EXCEPTION=log]
-    invariants:
+    hunt:
       - unseen/raftos-invariants
       - cluster.server.environment.ON_EXCEPTION=log
       - expect=[safety, linearizable, consensus]
@@ -110,8 +104,7 @@ systems:
         reproduced: true
 
   - name: libraft
-    hunt: [unseen/libraft]
-    invariants: [unseen/libraft-invariants]
+    hunt: [unseen/libraft-invariants]
     bugs:
       - name: libraft-220
         report: https://github.com/canonical/raft/issues/220
@@ -152,8 +145,7 @@ systems:
         reproduced: false
 
   - name: redis-cluster-7.0.4
-    hunt: [unseen/redis-cluster, &old cluster.server.environment.VERSION=7.0.4, &same cluster.server.environment.NEW_VERSION=7.0.4]
-    invariants: [unseen/redis-cluster-invariants, *old, *same]
+    hunt: [unseen/redis-cluster-invariants, cluster.server.environment.VERSION=7.0.4, cluster.server.environment.NEW_VERSION=7.0.4]
     bugs:
       - name: redis-11263
         report: https://github.com/redis/redis/pull/11263
@@ -164,8 +156,7 @@ systems:
         reproduced: false
 
   - name: redis-cluster-7.0.12
-    hunt: [unseen/redis-cluster, &later cluster.server.environment.VERSION=7.0.12, &kept cluster.server.environment.NEW_VERSION=7.0.12]
-    invariants: [unseen/redis-cluster-invariants, *later, *kept]
+    hunt: [unseen/redis-cluster-invariants, cluster.server.environment.VERSION=7.0.12, cluster.server.environment.NEW_VERSION=7.0.12]
     bugs:
       - name: redis-11084
         report: https://github.com/redis/redis/pull/11084
@@ -173,16 +164,17 @@ systems:
         pattern: has other data than its primary.*(reshard|move)\.sh
         control: &fixed [7.2.3, cluster.server.environment.VERSION=7.2.3, cluster.server.environment.NEW_VERSION=7.2.3]
         reproduced: true
+        needs: an action that moves a slot during a partition
       - name: redis-12344
         report: https://github.com/redis/redis/pull/12344
         description: A node that missed a slot migration reverts it, and the slot goes missing.
         pattern: (disagree about the owners|a slot has no owner).*(reshard|move)\.sh
         control: *fixed
         reproduced: true
+        needs: an action that moves a slot during a partition
 
   - name: redis-cluster-upgrade
-    hunt: [unseen/redis-cluster, *later, &new cluster.server.environment.NEW_VERSION=7.2.3]
-    invariants: [unseen/redis-cluster-invariants, *later, *new]
+    hunt: [unseen/redis-cluster-invariants, cluster.server.environment.VERSION=7.0.12, cluster.server.environment.NEW_VERSION=7.2.3]
     bugs:
       - name: redis-12761
         report: https://github.com/redis/redis/issues/12761

@@ -30,31 +30,25 @@ struct EpisodeParts {
     }
   }
 
-  static let outageKinds: [HuntKind] = [.partition, .pause, .crash, .power]
   /// The factors by which a run scales each weight, so that runs differ in what they try.
   private static let swarmFactors = [0.1, 1, 1, 3]
   private static let actionFactors = [0, 0, 0, 1, 1, 2.5]
   private static let maxActionRepetitions = 8
 
   let schedule: ScheduleBuilder
-  let reactionTime: Nanoseconds
   private let outageWeights: [Double]
   let preparationFactors: [Double]
   /// The factor for all chances of an action. Actions can leave a smaller cluster behind, so many runs have none.
   let actionFactor: Double
+  var reactionTime: Nanoseconds { schedule.reactionTime }
   var draws: Draws { schedule.draws }
   var point: HuntPoint { schedule.point }
 
   init(_ schedule: ScheduleBuilder) {
     self.schedule = schedule
-    let elections = schedule.knowledge.electionTimes.map(\.wrappedValue).sorted()
-    let estimate = elections.isEmpty ? schedule.timeout ?? schedule.span / 8 : elections[elections.count / 2]
-    reactionTime = max(.microseconds(1), min(estimate, schedule.span / 2)).roundedToTwoDigits
     let point = schedule.point
     outageWeights = Outage.allCases.map { outage in
-      let isPossible = outage.kind.map {
-        point.kinds.contains($0) && ($0 != .partition || !point.space.isSingleNode)
-      }
+      let isPossible = outage.kind.map(point.outageKinds.contains)
       return isPossible == false ? 0 : outage.weight * schedule.draws.one(of: Self.swarmFactors)
     }
     actionFactor = point.plan.actions.isEmpty ? 0 : schedule.draws.one(of: Self.actionFactors)
@@ -99,16 +93,11 @@ struct EpisodeParts {
 
   // MARK: Waits
 
-  /// The events that occur without any fault, with their weights.
-  var routineEvents: [(event: FaultTrigger.Event, weight: Double)] { [(.cluster(.snapshot), 1)] }
-
   func canObserve(_ event: FaultTrigger.Event) -> Bool {
     let reported = schedule.knowledge.valueNames
     return switch event {
-    case .cluster(.snapshot), .cluster(.snapshotInstalled):
-      reported.contains(ValueName.snapshot) || reported.contains(ValueName.installs)
-    case .cluster(.membership): reported.contains(ValueName.members)
-    case .cluster(.elected), .cluster(.steppedDown): hasLeader
+    case .cluster(.snapshot): reported.contains(ValueName.snapshot) || reported.contains(ValueName.installs)
+    case .cluster(.elected): hasLeader
     case .value(let name): reported.contains(name)
     default: true
     }
@@ -119,17 +108,12 @@ struct EpisodeParts {
     // The first change of the term is on a candidate, and the following ones are on its voters.
     if event == .value(ValueName.term) { trigger.nth = draws.logarithmic(1...3) }
     trigger.timeout = patience
-    return varied(trigger)
-  }
-
-  func varied(_ original: FaultTrigger) -> FaultTrigger {
-    var trigger = original
     trigger.delay = delayAfterEvent()
     return trigger
   }
 
   /// Returns no delay, or one between a fraction of a round trip and half of an election.
-  func delayAfterEvent() -> Nanoseconds {
+  private func delayAfterEvent() -> Nanoseconds {
     draws.happens(.strikesAtOnce)
       ? .zero : draws.time(min(.microseconds(300), reactionTime / 100), reactionTime / 2)
   }
@@ -172,10 +156,8 @@ struct EpisodeParts {
       step.endTrigger = FaultTrigger(event, nth: draws.one(of: [1, 1, 1, 2]))
       // Without a delay, the node returns before the others have committed anything.
       step.endTrigger?.delay = draws.one(of: [delayAfterEvent(), draws.time(reactionTime / 4, reactionTime * 2)])
-    } else if draws.happens(.endsAtNextStep) {
-      step.endTrigger = FaultTrigger(.cluster(.nextStep), nth: draws.one(of: [1, 1, 2]))
+      step.length = patience
     }
-    if step.endTrigger != nil { step.length = patience }
     return step
   }
 
@@ -193,27 +175,13 @@ struct EpisodeParts {
     let subject = isSingleNode(target) ? target : schedule.drawVictim()
     let actions = kinds.isEmpty ? [] : draws.one(of: kinds).type.generate(on: subject, lasting: length, source)
     // Later steps would resolve a relative selector differently, and clock jumps must stay within the run's budget.
-    guard actions.count == 1 else { return point.plan.actions.isEmpty ? [prelude()] : self.actions() }
-    return [Step(actions[0], for: length)]
+    return [Step(actions.count == 1 ? actions[0] : .outage(point.outageKinds[0], of: subject), for: length)]
   }
 
   var source: FaultSource {
     var source = schedule.faultSource
     source.clockStep = .zero
     return source
-  }
-
-  /// Returns a brief fault without a wait, for an episode whose first step would otherwise wait for two events.
-  func prelude() -> Step {
-    let kinds: [HuntKind] = (point.space.isSingleNode ? [] : [.latency, .partition]) + [.pause, .crash, .power]
-    guard let kind = kinds.first(where: point.kinds.contains) else {
-      preconditionFailure("episodes require a kind of outage")
-    }
-    let node = schedule.drawVictim()
-    let action =
-      kind == .latency
-      ? .latency(from: .others, to: node, add: .microseconds(100)) : FaultAction.outage(kind, of: node)
-    return Step(action, for: .milliseconds(1))
   }
 
   // MARK: Actions and bursts
@@ -256,14 +224,5 @@ struct EpisodeParts {
 
 extension FaultAction {
   /// Whether the fault takes nodes out of the cluster.
-  var isOutage: Bool { EpisodeParts.outageKinds.contains { $0.name == kind } }
-}
-
-extension Nanoseconds {
-  /// The duration without its less significant digits, which would make findings hard to read.
-  fileprivate var roundedToTwoDigits: Nanoseconds {
-    var unit = Nanoseconds(1)
-    while count / unit.count >= 100 { unit = unit * 10 }
-    return rounded(downTo: unit)
-  }
+  var isOutage: Bool { HuntKind.outages.contains { $0.name == kind } }
 }

@@ -17,14 +17,11 @@ struct Preparation {
     /// A follower misses writes, and perhaps a snapshot.
     case laggingNode
     case burst
-    /// A thread is held in the middle of its work until after the disruption.
-    case heldThread
     case actions
 
     fileprivate var weight: Double {
       switch self {
-      case .lateMessages, .slowNetwork, .laggingNode, .heldThread: 2
-      case .slowSyncs, .diskError, .blockedCommits: 2
+      case .lateMessages, .slowNetwork, .laggingNode, .slowSyncs, .diskError, .blockedCommits: 2
       case .actions: 1.5
       case .stalledDisk, .burst: 0.5
       }
@@ -61,7 +58,6 @@ extension EpisodeParts {
       return burst(to: node).map { step in
         Preparation(lead: draws.time(step.length / 8, step.length)) { _, _ in [step] }
       }
-    case .heldThread: return heldThread(on: node)
     case .actions:
       let steps = actions()
       return Preparation(lead: draws.time(reactionTime / 500, reactionTime / 2)) { _, _ in steps }
@@ -98,7 +94,6 @@ extension EpisodeParts {
     case .laggingNode: schedule.victims.count > 2 && point.kinds.contains(.partition)
     case .blockedCommits: followers != nil && point.kinds.contains(.disk)
     case .burst: point.kinds.contains(.burst)
-    case .heldThread: point.kinds.contains(.holdThread)
     case .diskError: point.kinds.contains(.callError)
     case .actions: actionFactor > 0
     }
@@ -223,33 +218,6 @@ extension EpisodeParts {
       preparation.victim = followers
       preparation.outage = [.power, .crash]
     }
-    return preparation
-  }
-
-  /// Holds a thread in a function that only one node has called without faults, or between two system calls.
-  private func heldThread(on node: Selector) -> Preparation {
-    let aims = schedule.knowledge.aims
-    let functions = point.space.hasExemptNodes ? [] : schedule.knowledge.roleFunctions
-    var trigger = FaultTrigger(
-      draws.one(of: [.after([.read]), .after(FaultTrigger.Call.changes), .before([.send])]))
-    trigger.nth = draws.logarithmic(1...8)
-    if !functions.isEmpty, draws.happens(.holdsInFunction) {
-      // Each function is tried about equally often, unless it is not called at all while the cluster is stable.
-      let weights = functions.map {
-        aims.promise(of: $0) * aims.promise(of: $0) / Double(1 + aims.attempts(at: $0))
-      }
-      trigger = FaultTrigger(.function(functions[draws.index(weighted: weights)]))
-    }
-    if case .hosts(let hosts) = node { trigger.nodes = hosts } else { trigger.selector = node }
-    trigger.timeout = reactionTime / 2
-    var preparation = Preparation(lead: draws.time(reactionTime / 1_000, reactionTime / 10)) { disruption, lead in
-      var step = outlasting(disruption, Step(.holdThread(.state(.eventNode)), for: lead))
-      step.trigger = trigger
-      return [step]
-    }
-    preparation.victim = node
-    // The process must survive, and its other threads must run.
-    preparation.outage = [.isolation, .heldMessages]
     return preparation
   }
 }

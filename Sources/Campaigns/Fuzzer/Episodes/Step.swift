@@ -19,41 +19,6 @@ struct Step {
   }
 }
 
-/// How often the steps of earlier runs saw the events for which they waited.
-struct AimStatistics: Codable, Sendable {
-  /// What one step has waited for, and whether that occurred in time.
-  struct Attempt: Codable, Sendable {
-    let aim: String
-    let isReached: Bool
-  }
-
-  private var attempts: [String: Int] = [:]
-  private var successes: [String: Int] = [:]
-
-  /// Returns the key for an event after a fault. An event in a process does not depend on the previous fault.
-  static func aim(_ event: FaultTrigger.Event, after previous: FaultAction?) -> String {
-    switch event {
-    case .cluster(let event): "\(previous?.kind ?? "") \(event.rawValue)"
-    case .value(let name): "\(previous?.kind ?? "") \(name)"
-    case .function(let name), .line(let name): name
-    case .before(let calls), .after(let calls): "\(calls)"
-    }
-  }
-
-  mutating func add(_ attempt: Attempt) {
-    attempts[attempt.aim, default: 0] += 1
-    if attempt.isReached { successes[attempt.aim, default: 0] += 1 }
-  }
-
-  /// Returns a factor in (0, 1] for the weight of an aim. An untried aim gets the full weight.
-  func promise(of aim: String) -> Double {
-    let rate = Double(1 + successes[aim, default: 0]) / Double(1 + attempts[aim, default: 0])
-    return rate * rate
-  }
-
-  func attempts(at aim: String) -> Int { attempts[aim, default: 0] }
-}
-
 extension ScheduleBuilder {
   /// Adds the steps of an episode, and returns the time at which it is expected to end.
   ///
@@ -81,13 +46,12 @@ extension ScheduleBuilder {
       // A truncated action could leave a partial change.
       guard room > .zero, step.length <= room || point.action(matching: step.action) == nil else { break }
       trial.add(step.action, at: due, for: max(Nanoseconds(1), min(step.length, room)))
-      trial.changeLast {
-        $0.trigger = step.trigger
-        $0.endTrigger = step.endTrigger
-        $0.follows = position > 0 || awaitsRecovery
-        $0.begins = max(due, min(begins, due + room - $0.length))
-      }
-      end = max(end, begins + (step.endTrigger == nil ? faults[faults.count - 1].length : step.length / 4))
+      let last = faults.count - 1
+      trial.faults[last].trigger = step.trigger
+      trial.faults[last].endTrigger = step.endTrigger
+      trial.faults[last].follows = position > 0 || awaitsRecovery
+      trial.faults[last].begins = max(due, min(begins, due + room - faults[last].length))
+      end = max(end, begins + (step.endTrigger == nil ? faults[last].length : step.length / 4))
     }
     return end
   }

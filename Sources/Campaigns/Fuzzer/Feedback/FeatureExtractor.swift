@@ -20,7 +20,6 @@ struct FeatureExtractor {
   private let result: RunResult
   private let periods: [Period]
   private let known: Set<UInt64>
-  private let ignored: [HuntSignal]
   private(set) var sites: [Site] = []
   /// The index of each site in `sites`, keyed by the hash of the site's behavior.
   private var indices: [UInt64: Int] = [:]
@@ -33,7 +32,6 @@ struct FeatureExtractor {
   init(_ result: RunResult, of trial: HuntTrial, at point: HuntPoint, known: Set<UInt64>) {
     self.result = result
     self.known = known
-    ignored = point.plan.ignoredSignals
     periods = trial.faults.compactMap { fault in
       guard let first = fault.occurrence(in: result) else { return nil }
       let isAction = first.action?.fault is any Action
@@ -43,7 +41,6 @@ struct FeatureExtractor {
     }
     addObservations()
     addLines()
-    if point.group != nil, !point.plan.targetsMinority { addRemediations() }
   }
 
   private mutating func addObservations() {
@@ -56,9 +53,6 @@ struct FeatureExtractor {
           .function, ProgramFile.behavior(of: name), at: first, trigger: .init(event: .function(name)))
       case .progress(let name, let score):
         addProgress(Self.hash(name), score, at: moment(observation.at, on: observation.process))
-      case .state(let name, let situation):
-        let first = moment(observation.at, on: observation.process)
-        add(.state, Self.hash("\(name) \(situation)"), at: first, trigger: .init(event: .value(name)))
       case .leads: break
       }
     }
@@ -81,40 +75,19 @@ struct FeatureExtractor {
     add(.call, behavior, at: moment, trigger: trigger.site, priority: priority)
   }
 
-  /// Records each kind of log line, separately for leaders and for nodes that have restarted.
+  /// Records each kind of log line, separately for nodes that have restarted.
   private mutating func addLines() {
-    var roleChanges = result.observations.filter { if case .leads = $0.event { true } else { false } }[...]
-    var leaders: Set<Int> = []
     let crashes = result.recording.faults.flatMap(\.occurrences).filter { $0.action?.stopsProcesses == true }
     let firstCrashes = Dictionary(
       crashes.flatMap { crash in crash.hosts.map { ($0.index, crash.from) } }, uniquingKeysWith: min)
     for line in result.recording.output.lines where line.process < result.scenario.cluster.nodes.count {
       guard !line.isNote, case let pattern = Self.pattern(ofLine: line.text), !pattern.isEmpty else { continue }
-      while let change = roleChanges.first, change.at < line.at {
-        roleChanges.removeFirst()
-        if change.event == .leads(true) { leaders.insert(change.process) } else { leaders.remove(change.process) }
-      }
       let hasRestarted = firstCrashes[line.process] ?? .never < line.at
-      let context: UInt64 = (leaders.contains(line.process) ? 2 : 0) + (hasRestarted ? 4 : 0)
       let behavior = Self.hash(pattern)
       add(
-        .line, behavior &+ context, at: count(behavior, at: line.at, on: line.process),
+        .line, behavior &+ (hasRestarted ? 4 : 0), at: count(behavior, at: line.at, on: line.process),
         trigger: .init(event: .line(pattern)))
       lines.append((behavior, line.at))
-    }
-  }
-
-  private mutating func addRemediations() {
-    guard let group = result.group else { return }
-    let faults = result.recording.faults.flatMap(\.occurrences)
-    for step in RemediationStep.all(in: group) {
-      let active = faults.filter { $0.from <= step.at && step.at < $0.until ?? .never }
-      let kinds = Set(active.compactMap { $0.action?.kind }).sorted()
-      let moment = Site.Moment(
-        nodeIndex: nil, at: step.at - result.recording.readyAt, participants: step.participants)
-      // Dense schedules have the most combinations, but rarely leave a majority that must be available.
-      let priority = 1 / Double(max(1, kinds.count * kinds.count))
-      add(.remediation, Self.hash("\(step.signature) \(kinds)"), at: moment, priority: priority)
     }
   }
 
@@ -138,7 +111,7 @@ struct FeatureExtractor {
     _ kind: Site.Kind, _ behavior: UInt64, at moment: Site.Moment, trigger: @autoclosure () -> Site.Trigger? = nil,
     priority: Double? = nil
   ) {
-    guard !known.contains(behavior), !ignored.contains(kind) else { return }
+    guard !known.contains(behavior) else { return }
     let index = indices[behavior] ?? sites.count
     if index == sites.count {
       sites.append(
@@ -152,7 +125,6 @@ struct FeatureExtractor {
   /// Records a program's report of progress toward a target behavior. Only the report with the highest score is
   /// kept for each behavior; ties go to the earliest.
   private mutating func addProgress(_ behavior: UInt64, _ score: Double, at moment: Site.Moment) {
-    guard !ignored.contains(.progress) else { return }
     let site = Site(
       kind: .progress, behavior: behavior, moments: [moment], score: score,
       priority: Site.Kind.progress.defaultPriority)

@@ -1,17 +1,13 @@
+import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
 
 /// The feedback that one run contributes to a hunt's corpus.
 package struct RunFeedback: Codable, Sendable {
-  /// The costs of a system call and of a process start, relative to that of an event.
-  private static let callCost: Int64 = 2
-  private static let startCost: Int64 = 1_000
-
   package let point: Int
   /// The hash of the behavior that the run targeted; nil if the run used newly generated faults.
   var targetBehavior: UInt64?
-  /// The cost of the run: its events, system calls and process starts, weighted by their typical CPU time. Unlike
-  /// that time itself, the cost is the same on every host.
+  /// See `CostLimit`.
   let cost: UInt64
   /// The names of the fault kinds that the run used.
   let kinds: [String]
@@ -21,7 +17,9 @@ package struct RunFeedback: Codable, Sendable {
   /// The behaviors that no earlier run at this sweep point showed.
   package fileprivate(set) var behaviors: [UInt64] = []
   var sites: [Site]
-  var steps: StepFeedback
+  /// The time from each outage of the leader until the next election.
+  let electionTimes: [CodableDuration]
+  let valueNames: [String]
 
   /// Whether the run belongs in the corpus, because it has sites to explore.
   package var hasSites: Bool { sites.contains { !$0.moments.isEmpty } }
@@ -30,15 +28,13 @@ package struct RunFeedback: Codable, Sendable {
   /// `known`. `NoveltyFilter.reduce` removes them later.
   init(_ result: RunResult, of trial: HuntTrial, at point: HuntPoint, number: Int, known: Set<UInt64>) {
     self.point = number
-    let processCost = result.usage.reduce(0) {
-      $0 + $1.usage.calls * Self.callCost + $1.usage.starts * Self.startCost
-    }
-    cost = result.events + UInt64(processCost)
+    cost = result.cost
     kinds = Set(trial.faults.compactMap { point.kind(of: $0)?.name }).sorted()
     let features = FeatureExtractor(result, of: trial, at: point, known: known)
     sites = features.sites
     timeout = features.reactionTime(at: point).map(CodableDuration.init)
-    steps = StepFeedback(result, of: trial, at: point)
+    electionTimes = Self.electionTimes(in: result, leader: point.leader).map(CodableDuration.init)
+    valueNames = result.valueNames.sorted()
     // Skip late occurrences: a fault needs time to take effect, and a run that diverges after a failure would only
     // fail again.
     let windowEnd = point.window(of: trial.setup).upperBound
@@ -46,10 +42,32 @@ package struct RunFeedback: Codable, Sendable {
     for index in sites.indices {
       let usable = sites[index].moments.filter { $0.at >= .zero && $0.at < end }
       // A behavior seen only at first startup must stay novel for restarts, where a fault can target it.
-      if usable.isEmpty, [.call, .line, .remediation, .state].contains(sites[index].kind) {
+      if usable.isEmpty, [.call, .line].contains(sites[index].kind) {
         sites[index].behavior &+= 1
       }
+      guard point.canMutate(trial, at: sites[index].kind) else {
+        sites[index].moments = []
+        continue
+      }
       sites[index].moments = usable.count <= 4 ? usable : (0..<4).map { usable[$0 * usable.count / 4] }
+    }
+  }
+
+  /// Measures the elections that followed an outage of the leader, while no other fault was active.
+  private static func electionTimes(in result: RunResult, leader: Selector?) -> [Nanoseconds] {
+    let all = result.recording.faults.flatMap(\.occurrences)
+    let elections = result.observations.filter { $0.event == .leads(true) }.map(\.at)
+    return zip(result.scenario.faults, result.recording.faults).compactMap { fault, record in
+      guard let outage = record.occurrences.first, let end = outage.until, fault.actions[0].selectors == [leader],
+        fault.actions[0].isOutage
+      else { return nil }
+      // Simulated programs have no observations, but the end of the fault may tell the time of the election.
+      let trigger = fault.endTrigger.flatMap { $0.event == .cluster(.elected) && $0.nth == 1 ? $0 : nil }
+      let untilElection = trigger.flatMap { end < outage.due ?? end ? end - $0.delay : nil }
+      guard let election = elections.first(where: { $0 > outage.from }) ?? untilElection, election <= end,
+        election > outage.from, all.count(where: { $0.from < election && outage.from < $0.until ?? .never }) == 1
+      else { return nil }
+      return election - outage.from
     }
   }
 }

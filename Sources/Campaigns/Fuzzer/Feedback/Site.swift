@@ -4,7 +4,7 @@ import FaultlineScenarios
 
 /// A program behavior and its occurrences in one run. A hunt targets faults at these occurrences.
 struct Site: Codable, Sendable {
-  typealias Kind = HuntSignal
+  enum Kind: String, CaseIterable, Codable { case call, line, function, progress }
 
   struct Moment: Codable, Sendable {
     /// The index of the node on which the behavior occurred; nil if it is not specific to one node.
@@ -15,8 +15,6 @@ struct Site: Codable, Sendable {
     /// `nth` matching event after this time.
     @CodableDuration var since = Nanoseconds.zero
     var nth = 1
-    /// The nodes involved, if this is a step of a remediation.
-    var participants: RemediationStep.Participants?
   }
 
   /// A fault trigger without its node and count.
@@ -45,9 +43,9 @@ extension Site.Kind {
   var defaultPriority: Double {
     switch self {
     case .progress: 32
-    case .call, .state: 4
+    case .call: 4
     case .line: 2
-    case .function, .remediation, .aim: 1
+    case .function: 1
     }
   }
 }

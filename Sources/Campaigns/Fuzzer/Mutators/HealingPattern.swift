@@ -3,15 +3,17 @@ import FaultlinePrimitives
 
 /// A fault pattern that makes the manager of a replicated group react. The manager is the scenario's control loop, or
 /// a part of the system under test whose timeouts are unknown.
-enum HealingPattern: CaseIterable, Codable {
+enum HealingPattern: String, CaseIterable {
   /// The members fail one after another, and each returns before the next one fails.
-  case rolling
+  case rolling = "rolling faults"
   /// Members, and then their replacements, fail one after another and stay down.
-  case losses
+  case losses = "successive losses"
+  /// A member fails, and then the learner, the leader or another node, while the loop replaces that member.
+  case interruptedRepair = "interrupted repair"
   /// A member keeps running, but has a symptom that a sensor should detect.
   case degradation
   /// All nodes of a zone or rack fail together.
-  case domainOutage
+  case domainOutage = "zone outage"
 
   func isPossible(at point: HuntPoint) -> Bool {
     // A fixed limit on outages is fair only if a majority has no fault in the whole run.
@@ -21,13 +23,14 @@ enum HealingPattern: CaseIterable, Codable {
     return switch self {
     case .rolling: group.members.count > 1
     case .losses: true
+    case .interruptedRepair: group.loop != nil && !point.space.hasExemptNodes && point.baseline.heals == .all
     case .degradation: group.loop != nil
     case .domainOutage: group.domains.count > 1 && !point.plan.targetsMinority
     }
   }
 }
 
-/// Generates the faults of a `HealingPattern`, and the faults that disturb a remediation.
+/// Generates the faults of a `HealingPattern`.
 struct HealingFaults {
   private let schedule: ScheduleBuilder
   private let group: HuntGroup
@@ -43,12 +46,12 @@ struct HealingFaults {
   }
 
   func add(_ pattern: HealingPattern, isLong: Bool) {
-    schedule.trial.setup.usesHealingPattern = true
     if draws.happens(.workloadChanges) { schedule.changeWorkload() }
     var start = schedule.window.lowerBound + draws.time(span / 500, span / 30)
     switch pattern {
     case .rolling: addRollingFaults(from: start, isLong: isLong)
     case .losses: addLosses(from: start)
+    case .interruptedRepair: addInterruptedRepair(from: start)
     case .degradation, .domainOutage:
       repeat {
         let length = drawReactionTime() * Int64(draws.logarithmic(1...3))
@@ -155,41 +158,21 @@ struct HealingFaults {
     }
   }
 
-  // MARK: Faults during a remediation
-
-  /// Disturbs a remediation of the parent run, whose earlier faults are in the schedule.
-  func interrupt(_ nodes: RemediationStep.Participants, at time: Nanoseconds) {
-    let interval = group.loop?.interval ?? span / 100
-    let others = nodes.voters.filter { $0 != nodes.leader && $0 != nodes.subject && !nodes.newcomers.contains($0) }
-    let hosts = point.space.hosts
-    let roles = [[nodes.manager], [nodes.leader].compactMap(\.self), nodes.newcomers, others, [nodes.subject]]
-      .map { $0.compactMap(hosts.number(of:)).filter(point.victims.contains) }.filter { !$0.isEmpty }
-    var start = time
-    for role in draws.permutation(of: roles).prefix(draws.logarithmic(1...3)) {
-      start = start + draws.time(interval / 5_000, interval * 2)
-      let node = draws.one(of: role)
-      if node == hosts.number(of: nodes.subject), endLatestFault(startedBy: time, at: start) { continue }
-      if !point.outageKinds.isEmpty, draws.happens(.interruptsWithOutage) {
-        let lengths = [draws.time(interval / 10, interval * 4), drawReactionTime(), span]
-        schedule.append(drawOutage(of: .hosts([node])), at: start, for: draws.one(of: lengths))
-      } else if !schedule.sources.isEmpty {
-        schedule.add(draws.one(of: schedule.sources), on: .hosts([node]), at: start)
-      }
+  /// A step of a repair is too brief for random faults to hit, so the second fault waits for a membership change.
+  private func addInterruptedRepair(from start: Nanoseconds) {
+    let loss = Step(drawOutage(of: .hosts([draws.one(of: group.members)])), for: span)
+    let learner = point.space.hosts.program.roles.first { $0.word == "learner" }.map { Selector.tagged($0.tag) }
+    let targets = [learner, learner, point.leader, .hosts([draws.one(of: group.members + group.spares)])]
+    let target = draws.one(of: targets.compactMap(\.self))
+    var interruption = Step(drawOutage(of: target), for: draws.one(of: [span, span, drawReactionTime()]))
+    if !point.isReal || schedule.knowledge.valueNames.contains(ValueName.members) {
+      // Each node reports each change.
+      interruption.trigger = FaultTrigger(
+        .cluster(.membership), nth: draws.logarithmic(1...group.members.count * 2))
+    } else {
+      interruption.pause = drawReactionTime() / 2
     }
-    // A repair that went wrong may show only when the group needs its redundancy.
-    guard !point.outageKinds.isEmpty, draws.happens(.lossAfterRepair), let next = drawMember(or: nil) else {
-      return
-    }
-    schedule.append(drawOutage(of: next), at: start + drawReactionTime() * 2, for: span)
-  }
-
-  /// Ends the fault that most likely caused a remediation, so that the old member returns. Returns false if no fault is
-  /// active.
-  private func endLatestFault(startedBy time: Nanoseconds, at end: Nanoseconds) -> Bool {
-    let latest = schedule.faults.lastIndex { $0.begins <= time && $0.ends > end && point.action(of: $0) == nil }
-    guard let latest else { return false }
-    let length = end - schedule.faults[latest].begins
-    schedule.trial.faults[latest].length = length
-    return true
+    schedule.stretchWindow(to: span)
+    schedule.append([loss, interruption], at: start)
   }
 }

@@ -24,12 +24,12 @@ struct NearbyMutator {
     guard !point.plan.targetsMinority, let start = trial.faults.map(\.begins).min() else { return trial }
     if trial.setup.environment != nil, draws.happens(.nearbyEnvironment) { trial.setup.environment = draws.word() }
     // Steps adapt to the run by themselves.
-    if trial.setup.stepsEnd != nil {
+    if trial.faults.contains(where: \.hasOpenStart) {
       trial.faults = trial.faults.map(varied)
       return point.fitted(trial)
     }
     let end = trial.faults.map(\.ends).max() ?? start
-    let room = max(.zero, point.window.upperBound - end)
+    let room = max(.zero, point.window(of: trial.setup).upperBound - end)
     // A fault of the first start must stay there.
     let shift = start < point.window.lowerBound ? .zero : draws.one(of: [.zero, draws.time(room / 100, room / 4)])
     trial.faults = trial.faults.map { varied($0.delayed(by: shift)) }

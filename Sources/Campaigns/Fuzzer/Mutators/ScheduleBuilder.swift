@@ -15,14 +15,18 @@ final class ScheduleBuilder {
   /// A trigger, and the time at which it starts counting matching events.
   typealias ArmedTrigger = (trigger: FaultTrigger, since: Nanoseconds)
 
+  private static let maxFaults = 200
+  /// The longest fault window, in multiples of the scenario's.
+  private static let maxStretch: Int64 = 5
+
   let point: HuntPoint
   let draws: Draws
   var trial: HuntTrial
   let knowledge: Knowledge
   private var source: FaultSource
   private(set) var sources: [Source] = []
-  /// The program timeout from which `timeScale` is derived, if any.
-  private(set) var timeout: Nanoseconds?
+  /// The time that the cluster needs to react to an outage, such as the time of an election.
+  let reactionTime: Nanoseconds
   /// The maximum number of clock jumps. Their errors add up, so a run has either a few large jumps or many small ones.
   private let maxClockSteps: Int
 
@@ -31,12 +35,9 @@ final class ScheduleBuilder {
   var span: Nanoseconds { point.span }
   var victims: [NodeID] { source.victims }
   var timeScale: Nanoseconds { source.timeScale }
-  /// Whether another fault fits. Real programs get fewer, because shrinking costs several slow runs per fault.
-  var hasRoom: Bool { faults.count < (point.isReal ? 32 : 200) }
-  /// Whether faults may target the leader repeatedly, which could affect more than a minority of the nodes.
-  var canTargetLeaderRepeatedly: Bool { point.leader != nil && !point.plan.targetsMinority }
-  /// Whether the cluster elects a leader that faults can target.
-  var hasLeader: Bool { canTargetLeaderRepeatedly && !point.space.isSingleNode }
+  var hasRoom: Bool { faults.count < Self.maxFaults }
+  /// Whether the cluster elects a leader that faults can target. Doing so repeatedly could exceed a minority.
+  var hasLeader: Bool { point.leader != nil && !point.plan.targetsMinority && !point.space.isSingleNode }
 
   /// The generator context, with the clock error that the faults so far have left.
   var faultSource: FaultSource {
@@ -61,11 +62,13 @@ final class ScheduleBuilder {
     source.writtenFiles = knowledge.calls.compactMap { call in
       call.trigger.event == .after([.write]) ? call.trigger.path.map { ($0, call.count) } : nil
     }
-    // Real programs need fault-free periods in which clients can observe the damage.
-    let isDense = !point.isReal && draws.happens(.denseSchedule)
-    drawTimeScale(
-      isDense: isDense, near: knowledge.timeouts.map(\.wrappedValue) + [point.maxOutage].compactMap(\.self))
-    drawSources(isDense: isDense)
+    let elections = knowledge.electionTimes.map(\.wrappedValue).sorted()
+    let timeouts = knowledge.timeouts.map(\.wrappedValue) + [point.maxOutage].compactMap(\.self)
+    let known =
+      elections.isEmpty ? (timeouts.isEmpty ? nil : draws.one(of: timeouts)) : elections[elections.count / 2]
+    reactionTime = max(.microseconds(1), min(known ?? point.span / 16, point.span / 2)).roundedToTwoDigits
+    drawTimeScale(isKnown: known != nil)
+    drawSources()
   }
 
   private static func victims(at point: HuntPoint, _ draws: Draws) -> [NodeID] {
@@ -77,23 +80,36 @@ final class ScheduleBuilder {
       ? Array(draws.permutation(of: victims).prefix((victims.count - 1) / 2)) : victims
   }
 
-  private func drawTimeScale(isDense: Bool, near timeouts: [Nanoseconds]) {
-    source.timeScale = draws.time(span / (point.isReal ? 30 : 150), span / (isDense ? 20 : 3))
-    guard !timeouts.isEmpty, draws.happens(.knownTimeScale) else { return }
-    let known = min(span / 3, draws.one(of: timeouts))
-    timeout = known
-    source.timeScale = draws.time(known / 2, known * 2)
+  private func drawTimeScale(isKnown: Bool) {
+    if isKnown && draws.happens(.knownTimeScale) || point.canStretchRuns {
+      source.timeScale = draws.time(reactionTime, reactionTime * 3)
+    } else {
+      // Real programs need time to start.
+      source.timeScale = point.isReal ? draws.time(span / 30, span / 3) : draws.time(span / 150, span / 10)
+    }
   }
 
-  private func drawSources(isDense: Bool) {
-    let weights = point.kinds.map { Double(point.plan.weights[$0] ?? point.traits(of: $0).weight) }
-    let count = weights.isEmpty ? 0 : draws.logarithmic(min(isDense ? 4 : 2, weights.count)...weights.count * 2)
-    sources = (0..<count).map { _ in .kind(point.kinds[draws.index(weighted: weights)]) }
+  private func drawSources() {
+    let weights = point.kinds.map { Double(point.traits(of: $0).weight) }
+    let count = weights.isEmpty ? 0 : draws.logarithmic(min(4, weights.count)...weights.count)
+    let outages = point.kinds.indices.filter { point.outageKinds.contains(point.kinds[$0]) }
+    // Outages change roles and start recoveries, which the other kinds then disturb.
+    let kinds =
+      (0..<count).map { _ in draws.index(weighted: weights) }
+      + (0..<(outages.isEmpty ? 0 : count)).map { _ in outages[draws.index(weighted: outages.map { weights[$0] })] }
+    sources = kinds.map { .kind(point.kinds[$0]) }
     let actions = point.plan.actions
-    guard !actions.isEmpty, count == 0 || isDense || draws.happens(.usesActions) else { return }
-    for _ in 0...(isDense ? count / 2 : 0) + draws.below(count + 1) {
+    guard !actions.isEmpty, count == 0 || draws.happens(.usesActions) else { return }
+    for _ in 0...draws.below(count + 1) {
       sources.append(.action(actions[draws.index(weighted: actions.map { Double($0.weight) })]))
     }
+  }
+
+  /// Makes the fault window as long as `length`, if the run may be longer than its scenario. Starting, settling and
+  /// verifying a real cluster costs as much as many faults.
+  func stretchWindow(to length: Nanoseconds) {
+    let end = window.lowerBound + (point.canStretchRuns ? min(max(span, length), span * Self.maxStretch) : span)
+    trial.setup.windowEnd = end.rounded(downTo: end > .seconds(1) ? .milliseconds(1) : Nanoseconds(1))
   }
 
   // MARK: Faults
@@ -101,9 +117,7 @@ final class ScheduleBuilder {
   func drawVictim() -> Selector { .hosts([draws.one(of: victims)]) }
 
   func drawSubject() -> Selector {
-    guard canTargetLeaderRepeatedly, let leader = point.leader, draws.happens(.targetsLeader) else {
-      return drawVictim()
-    }
+    guard hasLeader, let leader = point.leader, draws.happens(.targetsLeader) else { return drawVictim() }
     return leader
   }
 
@@ -126,14 +140,12 @@ final class ScheduleBuilder {
   }
 
   /// Adds a fault with a random duration and trigger, and the faults that help to expose its effect.
-  ///
-  /// - Parameter other: an earlier fault, together with which this one may end.
-  func add(_ source: Source, on subject: Selector, at start: Nanoseconds, like other: ScheduledFault? = nil) {
+  func add(_ source: Source, on subject: Selector, at start: Nanoseconds) {
     switch source {
     case .action(let branch): add(branch, at: start)
     case .kind(let kind):
       let traits = point.traits(of: kind)
-      let length = drawLength(traits.timing, from: start, like: other)
+      let length = drawLength(traits.timing)
       var subject = subject
       var armed: ArmedTrigger?
       if waitsForTrigger(traits.trigger) {
@@ -143,7 +155,7 @@ final class ScheduleBuilder {
       }
       append(kind, on: subject, at: start, for: length, when: armed)
       if kind == .power, armed == nil {
-        isolateWitness(of: subject, at: start, beyond: length, .isolatesWitnessOfPowerLoss)
+        isolateWitness(of: subject, at: start, beyond: length)
       }
       if point.isReal { reveal(kind, on: subject, after: faults.last?.ends ?? start) }
     }
@@ -161,10 +173,10 @@ final class ScheduleBuilder {
 
   /// Sometimes partitions a node other than `subject`. Data loss on `subject` is visible only if a quorum forms without
   /// the nodes that still have the data.
-  func isolateWitness(
-    of subject: Selector, at start: Nanoseconds, beyond downtime: Nanoseconds, _ chance: Chance = .isolatesWitness
-  ) {
-    guard victims.count > 2, point.kinds.contains(.partition), draws.happens(chance) else { return }
+  private func isolateWitness(of subject: Selector, at start: Nanoseconds, beyond downtime: Nanoseconds) {
+    guard victims.count > 2, point.kinds.contains(.partition), draws.happens(.isolatesWitnessOfPowerLoss) else {
+      return
+    }
     let other = draws.one(of: victims.filter { subject != .hosts([$0]) })
     append(.partition(.isolate(.hosts([other]))), at: start, for: downtime + draws.time(timeScale, timeScale * 3))
   }
@@ -182,20 +194,19 @@ final class ScheduleBuilder {
   /// Sometimes stops the clients at `time`, so that later writes cannot mask data loss. Returns whether they stop.
   @discardableResult
   func maybeStopClients(at time: Nanoseconds) -> Bool {
-    if point.canStopClients(at: time), trial.setup.clientsStop == nil, draws.happens(.stopsClients) {
+    if point.canStopClients(at: time, trial.setup), trial.setup.clientsStop == nil, draws.happens(.stopsClients) {
       trial.setup.clientsStop = time
     }
     return trial.setup.clientsStop != nil
   }
 
-  /// Stops the clients at the last crash if they never read. They would otherwise overwrite whatever it has lost, and
-  /// the run would be inconclusive.
-  func stopClientsThatOnlyWrite() {
-    guard point.isReal, let register = point.baseline.workload?.operations.base as? Register,
-      register.functions == [.put], trial.setup.clientsStop == nil
-    else { return }
-    let lastCrash = faults.filter(\.action.stopsProcesses).map(\.begins).max()
-    trial.setup.clientsStop = lastCrash.flatMap { point.canStopClients(at: $0) ? $0 : nil }
+  /// Stops the clients at the last crash, sometimes or if they never read. They may overwrite whatever it has lost.
+  func stopClientsAtLastCrash(sometimes: Bool) {
+    guard point.isReal, let crash = faults.filter(\.action.stopsProcesses).map(\.begins).max() else { return }
+    if sometimes { maybeStopClients(at: crash) }
+    let onlyWrites = (point.baseline.workload?.operations.base as? Register)?.functions == [.put]
+    guard onlyWrites, trial.setup.clientsStop == nil, point.canStopClients(at: crash, trial.setup) else { return }
+    trial.setup.clientsStop = crash
   }
 
   // MARK: Times and triggers
@@ -206,19 +217,14 @@ final class ScheduleBuilder {
     return period.lowerBound + Nanoseconds(Int64(steps) * unit)
   }
 
-  private func drawLength(_ timing: HuntTraits.Timing, from start: Nanoseconds, like other: ScheduledFault?)
-    -> Nanoseconds
-  {
-    if timing == .cumulative { return draws.time(timeScale * 2, timeScale * 8) }
-    // Faults that end almost together determine the order in which a node receives pending inputs.
-    if let other, start < other.ends, draws.happens(.endsWithOtherFault) {
-      let left = other.ends - start
-      let difference = draws.time(other.length / 100, other.length / 4)
-      return difference < left ? draws.one(of: [left - difference, left + difference]) : left + difference
+  private func drawLength(_ timing: HuntTraits.Timing) -> Nanoseconds {
+    switch timing {
+    case .cumulative: draws.time(timeScale * 2, timeScale * 8)
+    case .immediate where draws.happens(.shortCrash): draws.time(timeScale / 100, timeScale / 4)
+    case .immediate: draws.uniformTime(timeScale / 4, timeScale * 3 / 2)
+    case .mild where draws.happens(.backgroundFault): draws.time(timeScale * 2, timeScale * 8)
+    case .mild, .timeout: draws.uniformTime(timeScale / 8, timeScale * 5 / 2)
     }
-    if timing == .mild, draws.happens(.backgroundFault) { return draws.time(span / 4, span) }
-    let isShort = draws.happens(timing == .immediate ? .shortCrash : .shortFault)
-    return isShort ? draws.time(timeScale / 100, timeScale / 2) : draws.time(timeScale / 2, timeScale * 2)
   }
 
   private func waitsForTrigger(_ trigger: HuntTraits.Trigger) -> Bool {

@@ -16,14 +16,8 @@ struct SiteMutator {
     let moment = draws.one(of: site.moments)
     schedule.trial.faults = parent.faults.filter { $0.begins <= moment.at }.sorted { $0.begins < $1.begins }
     schedule.trial.setup.clientsStop = parent.setup.clientsStop.flatMap { $0 <= moment.at ? $0 : nil }
-    if let nodes = moment.participants { return HealingFaults(schedule).interrupt(nodes, at: moment.at) }
-    if site.kind == .state, point.canComposeEpisodes, let node = moment.node, schedule.victims.contains(node),
-      let trigger = site.trigger
-    {
-      return EpisodeChain(schedule: schedule).react(to: trigger.on(node, nth: 1), at: moment.at)
-    }
     // The later episodes of the parent are gone, so the run need not be as long.
-    schedule.trial.setup.stepsEnd = parent.setup.stepsEnd.map { min($0, moment.at + span / 2) }
+    schedule.trial.setup.windowEnd = parent.setup.windowEnd.map { min($0, moment.at + span / 2) }
     let kinds = targetedKinds.filter { point.kinds.contains($0) && ($0 != .partition || !point.space.isSingleNode) }
     // Add randomness, because runs in progress are not yet counted in `tries`.
     let turn = draws.happens(.randomMutation) ? draws.below(kinds.count + 2) : tries % (kinds.count + 2)
@@ -51,7 +45,7 @@ struct SiteMutator {
     case .call: [.power, .crash, .callError, .power, .holdThread, .power]
     case .line: [.pause, .crash, .partition, .power]
     case .function: [.holdThread, .crash, .holdThread]
-    case .progress, .remediation, .state, .aim: []
+    case .progress: []
     }
   }
 
@@ -89,21 +83,8 @@ struct SiteMutator {
     if kind == .callError, isOnSubject, failCall(moment, lasting: length) { return }
     let (start, armed) = timing(of: kind, moment)
     guard kind != .holdThread || isOnSubject && armed != nil else { return }
-    // Other replicas mask one node's data loss unless they lose the same data or are partitioned.
-    if isCrash, schedule.victims.count > 1, site.kind == .call, let trigger = site.trigger,
-      draws.happens(.crashesAllReplicas)
-    {
-      let since = max(.zero, start - span / 50)
-      for node in schedule.victims {
-        schedule.append(
-          .outage(kind, of: .hosts([node])), at: start, for: length, when: (trigger.on(node, nth: 1), since))
-      }
-    } else if kind == .pause {
-      schedule.append(.pause(subject), at: start, for: length, when: armed)
-    } else {
-      schedule.append(kind, on: subject, at: start, for: length, when: armed)
-      if isCrash { schedule.isolateWitness(of: subject, at: start + .microseconds(1), beyond: length) }
-    }
+    if kind == .pause { return schedule.append(.pause(subject), at: start, for: length, when: armed) }
+    schedule.append(kind, on: subject, at: start, for: length, when: armed)
   }
 
   /// Chooses when a targeted fault starts.

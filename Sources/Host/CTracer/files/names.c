@@ -120,6 +120,8 @@ static int64_t change_name(thread *self, file_name from, file_name to, bool exch
   bool is_on_disk = old.is_on_disk || new.is_on_disk;
   int64_t result =
     (is_on_disk && old.file ? begin_action(self, VT_AT_RENAME, old.path, new.path) : 0) ?: perform(self);
+  if (result == -EXDEV)
+    record_approximation(self, "Renaming a directory of the project or image fails with EXDEV.");
   if (result) return result;
   touch_entry(self->machine, &old);
   touch_entry(self->machine, &new);

@@ -106,6 +106,8 @@ static struct timespec virtualize_status(const thread *self, struct stat *status
   bool is_image_file = has_device(&machine->overlay_devices, device) && !file->changes;
   if (S_ISREG(status->st_mode) && keeps_real_time(self, file, status, directory, path)) {
     born = status->st_atim = status->st_ctim = status->st_mtim;
+    if (born.tv_sec > machine->wall / SECOND)
+      record_approximation(self, "Some files are newer than `clocks.start`.");
   } else {
     status->st_atim = to_timespec(file->accessed);
     status->st_mtim = to_timespec(file->modified);

@@ -17,6 +17,8 @@
 /// The real CPU time that a thread may use between system calls before it is preempted in favor of other threads,
 /// if the run is not reproducible anyway. Otherwise, preemption begins at the hang timeout and lasts this long.
 #define MAX_TURN_TIME (2 * SECOND)
+/// A thread that is preempted again and again pauses for up to 256 ms.
+#define MAX_PAUSE_DOUBLINGS 8
 /// The maximum number of watchdog stops between two searches for a spin loop.
 #define MAX_SEARCH_INTERVAL 32
 /// The tracer preempts a CPU-bound thread to let a timer fire only if the timer is due within this interval.
@@ -134,7 +136,10 @@ bool handle_computation(thread *self) {
   if (computed < (is_reproducible ? hang_timeout : MIN(MAX_TURN_TIME, hang_timeout))) return true;
   if (computed < hang_timeout + MAX_TURN_TIME && !is_only_thread(self) && may_others_run_soon(self)) {
     // The thread may be waiting for another thread in a loop that counts its iterations.
-    interrupt(self, machine->monotonic + MILLISECOND);
+    // Each turn costs real seconds, so the pauses grow.
+    unsigned doublings = MIN(self->preemptions, MAX_PAUSE_DOUBLINGS);
+    self->preemptions++;
+    interrupt(self, machine->monotonic + (MILLISECOND << doublings));
     return false;
   }
   if (computed < hang_timeout) return true;

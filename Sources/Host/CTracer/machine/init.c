@@ -125,7 +125,9 @@ _Noreturn void run_init(const vt_settings *settings, struct launch *launch) {
   struct sock_filter code[MAX_FILTER_LENGTH];
   struct sock_fprog filter = {make_filter(code, settings), code};
   prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-  require(!prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), launch, "seccomp");
+  // Before Linux 5.16, a filter otherwise turns on mitigations that protect only the filtered process itself.
+  require(
+    !syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &filter), launch, "seccomp");
   while (true) {
     __asm__ volatile("int3" ::: "memory");
     do_task(launch);

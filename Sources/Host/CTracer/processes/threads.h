@@ -72,6 +72,8 @@ struct thread {
   uint64_t silent_stops;
   /// The number of times that the watchdog stopped the thread since the last emulated system call.
   uint64_t computing_stops;
+  /// The number of times that the thread was preempted for computing.
+  unsigned preemptions;
   /// The real CPU time that the process had used when the watchdog first stopped the thread after its last system
   /// call.
   int64_t computing_since;

@@ -6,35 +6,44 @@ import FaultlineWorkloads
 /// GET, PUT and DELETE to one URL for each key.
 struct HTTPClient: InProcessClient {
   private static let notFound = 404
+  private static let temporaryRedirects = [302, 307]
   /// A redirect can follow a write, and a 408 can follow a forwarded request. So can any 5xx.
   private static let ambiguousStatuses = [301, 302, 303, 408]
 
+  /// The plain requests that a client has seen succeed. They outlast its sessions.
+  final class Successes { fileprivate var requests: Set<String> = [] }
+
   private let session: ClientSession
+  private let successes: Successes
   private let headers: [String]
   /// Expands the placeholders for the current operation.
   private let expand: (String) -> String
   /// The open connections by port.
   private var connections: [UInt16: ClientSession.Connection] = [:]
 
-  init(_ session: ClientSession, headers: [String], expand: @escaping (String) -> String) {
+  init(_ session: ClientSession, headers: [String], _ successes: Successes, expand: @escaping (String) -> String) {
+    self.successes = successes
     self.expand = expand
     self.session = session
     self.headers = headers
   }
 
   init(_ session: ClientSession) throws {
-    self.init(session, headers: []) { $0 }
+    self.init(session, headers: [], Successes()) { $0 }
     _ = try connection(to: storePort)
   }
 
   private var storePort: UInt16 { session.options["port"].flatMap { UInt16($0) } ?? HTTPRequest().port }
 
   mutating func perform(_ operation: ClientRequest) throws -> Value {
-    if operation.function == "request", var request = operation.key?.text.flatMap(HTTPRequest.init) {
+    if operation.function == "request", let line = operation.key?.text, var request = HTTPRequest(line: line) {
       request.path = expand(request.path)
       request.body = expand(request.body)
       let (status, text) = try exchange(request)
-      guard status < 400 else { throw Self.error(status, text) }
+      // A service that used to respond by itself now points to an error page.
+      let isDiverted = Self.temporaryRedirects.contains(status) && successes.requests.contains(line)
+      guard status < 400, !isDiverted else { throw Self.error(status, text) }
+      if status < 300 { successes.requests.insert(line) }
       return .integer(Int64(status))
     }
     var request = HTTPRequest()

@@ -173,26 +173,34 @@ class _Reporter:
     def __init__(self):
         self.results = {}
         self.has_tests = False
+        self.called = set()
+        self.uncollected = []
 
     def pytest_runtest_logstart(self, nodeid):
         self.has_tests = True
         _request("POST", "/tests", {"name": nodeid, "status": "started"})
 
     def pytest_runtest_logreport(self, report):
+        if report.when == "call":
+            self.called.add(report.nodeid)
         # A plugin that repeats a failed test reports the earlier attempts with another outcome.
         if report.outcome in ("failed", "skipped") and self.results.get(report.nodeid, ("",))[0] != "failed":
             self.results[report.nodeid] = report.outcome, self.reason(report)
 
     def pytest_runtest_logfinish(self, nodeid):
         # After Ctrl-C or `pytest.exit`, this hook is not called, and the test stays unfinished.
-        status, message = self.results.pop(nodeid, ("passed", ""))
+        status, message = self.results.pop(nodeid, ("passed", "") if nodeid in self.called else ("skipped", "not run"))
         _request("POST", "/tests", {"name": nodeid, "status": status, "message": message})
 
     def pytest_collectreport(self, report):
         if not report.passed:
-            _request("POST", "/tests", {"name": report.nodeid, "status": report.outcome, "message": self.reason(report)})
+            self.uncollected.append({"name": report.nodeid, "status": report.outcome, "message": self.reason(report)})
 
     def pytest_sessionfinish(self, exitstatus):
+        # If a missing module has kept all tests from running, the installation is to blame, and no test.
+        if self.has_tests or not any("ModuleNotFoundError" in each["message"] for each in self.uncollected):
+            for result in self.uncollected:
+                _request("POST", "/tests", result)
         # 5 is `ExitCode.NO_TESTS_COLLECTED`, which pytest 4 lacks.
         if not self.has_tests and exitstatus in (0, 5):
             _request("POST", "/tests", {"name": "pytest", "status": "skipped", "message": "no test was selected"})

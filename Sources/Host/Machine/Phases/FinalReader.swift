@@ -77,6 +77,8 @@ final class FinalReader {
     precondition(inFlight == nil, "the previous reads must have ended")
     guard exchange(&operationsRead, with: ledger.nextNumber) != ledger.nextNumber else { return }
     routes.removeAll { $0.server.map { !context.nodes.contains($0) || hosts[0].lifecycle.isExcused($0) } ?? false }
+    // Once the run has failed, a server that has not responded since the faults would only prolong it.
+    if !ledger.report.failures.isEmpty { routes.removeAll { isDead($0, since: context.healedAt) } }
     let hasReads = scenario.workload?.hasFinalReads == true && (workload.readsData || scenario.checksData)
     reads = hasReads ? workload.finalReads(after: max(Self.minOperations, ledger.nextNumber)) : []
     for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
@@ -86,6 +88,14 @@ final class FinalReader {
     }
     queue = workload is TestRuns ? [] : ArraySlice(unproven.map { Request(route: $0, read: nil) })
     stage = .probing
+  }
+
+  private func isDead(_ route: Route, since heal: Instant) -> Bool {
+    let name = route.server.map { hosts[$0].name }
+    let attempts = ledger.timeline.attempts.filter {
+      $0.origin == .workload && $0.invoked >= heal && (name == nil || $0.server == name)
+    }
+    return !attempts.isEmpty && !attempts.contains(where: \.isServed)
   }
 
   /// Returns true once the reads have ended.

@@ -45,6 +45,8 @@ final class RunPhases {
   private static let actionRetryTimeout = Nanoseconds.seconds(30)
   /// How long the system is watched after the last fault or restart, because it can fail soon after it has recovered.
   private static let observationTime = Nanoseconds.seconds(5)
+  /// A client that backs off waits for this fraction of the time since the fault began, or until it ends.
+  private static let pausesInFaultTime: Int64 = 8
 
   private let scenario: Scenario
   private let hosts: [ClusterHost]
@@ -53,6 +55,7 @@ final class RunPhases {
   private var phase = Phase.faults
   private var begunAt = Instant.zero
   private var seenCompletions = 0
+  private var clientPause: Nanoseconds?
   private var actionRetries: (schedule: RetrySchedule, next: Instant)?
   private var hasSettled = false
   /// The end of the observation for which the readiness commands last ran.
@@ -77,6 +80,17 @@ final class RunPhases {
   /// Called after each event, with the number of faults that have begun.
   func observeFaults(_ count: @autoclosure () -> Int, at now: Instant) {
     leakCheck?.observe(faultCount: count(), at: now)
+  }
+
+  /// Called after each event. Slows the clients down in a long fault, so that its cost grows only logarithmically.
+  func paceClients(_ simulation: inout MachineSimulation) {
+    guard let threshold = scenario.workload?.backOffAfter, case .faults = phase else { return }
+    let now = simulation.now
+    let fault = simulation.oldestFaultPeriod.flatMap { now - $0.lowerBound > threshold ? $0 : nil }
+    let pause = fault.map { min(now - $0.lowerBound, $0.upperBound - now) / Self.pausesInFaultTime }
+    let rounded = pause.map { Nanoseconds.seconds($0.count / Nanoseconds.seconds(1).count) }
+    let wanted = rounded ?? .zero > .zero ? rounded : nil
+    if exchange(&clientPause, with: wanted) != wanted { simulation.throttleWorkload(pause: wanted) }
   }
 
   private var ledger: ServiceLedger { hosts[0].ledger }
@@ -107,6 +121,7 @@ final class RunPhases {
       guard lifecycle.suite?.isOver ?? true else { return nil }
       begunAt = now
       simulation.stopInjectingFaults()
+      if exchange(&clientPause, with: nil) != nil { simulation.throttleWorkload(pause: nil) }
       return .healing
     case .healing:
       // The last test can wait ten minutes for a server in a crash loop.
@@ -194,6 +209,12 @@ final class RunPhases {
     let context = SettleContext(
       healedAt: heal, hadFaults: simulation.faultCount > 0 || !proxyHosts.isEmpty, nodes: nodes,
       schedule: retrySchedule(from: simulation.now))
+    guard !nodes.isEmpty else {
+      ledger.report.failures.append(
+        .init(.serviceRecovers, "no node is left", alternativeCause: "the scenario has retired all of them"))
+      stopWorkload(&simulation)
+      return .resting(context)
+    }
     let watch = RecoveryWatch(scenario, hosts, context)
     if checksRecovery { watch.start(&simulation) }
     if scenario.workload == nil {

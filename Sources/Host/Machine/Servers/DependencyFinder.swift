@@ -14,33 +14,30 @@ struct DependencyFinder {
     let port: UInt16
   }
 
-  private static let maxCalls = 12
-
   let settings: ServerSettings
   let log: CallLog
   let hosts: [ClusterHost]
   /// The time from when the cluster was ready to the end of the run.
   let period: Range<Instant>
 
-  /// The dependencies in the order of their first use. Replicas of a role count once.
+  /// The dependencies in the order of their first use. Callers with the same role count once.
   var dependencies: [Dependency] {
     let edges = log.calls.filter { $0.callee < settings.nodes.count }.grouped(by: edge)
     var seen: Set<String> = []
     return edges.compactMap { edge, calls in
       let late = calls.filter { $0.at >= period.lowerBound }
       let isInUse = !late.isEmpty || calls.contains { log.isConnected($0.caller, to: $0.callee, port: $0.port) }
-      let isTested = edge.caller.map { role($0) != role(edge.callee) } ?? settings.testsClients
+      let isTested = edge.caller.map { role($0) != role(edge.callee) } ?? settings.keepsClients
       guard isInUse, isTested, calls.contains(where: \.isAnswered), settings.hasServer(edge.callee),
-        seen.insert("\(edge.caller.map(role) ?? "") \(role(edge.callee)) \(edge.port)").inserted
+        seen.insert("\(edge.caller.map(role) ?? "") \(edge.callee) \(edge.port)").inserted
       else { return nil }
       var dependency = Dependency(
         caller: edge.caller.map { settings.nodes[$0] }, callee: settings.nodes[edge.callee], port: edge.port)
-      dependency.calls = Array(RequestText.distinct(late.compactMap(\.request)).prefix(Self.maxCalls))
+      let inbound = log.calls.filter { $0.callee == edge.caller && $0.request != nil }
+      dependency.calls = CallPattern(calls, inbound: inbound, period: period).distinctCalls
       dependency.attemptsPerSecond =
         Double(late.count) * 1e9 / Double(max(1, (period.upperBound - period.lowerBound).count))
-      dependency.mustRecover = edge.caller != nil || settings.keepsClients
       dependency.usesName = hosts[calls[0].caller].context.interface.lookups.resolvedHosts.contains(edge.callee)
-      dependency.speaksHTTP = calls.contains(where: \.isHTTP)
       dependency.canCalleeMove = canMove(edge.callee)
       return dependency
     }
@@ -65,20 +62,14 @@ struct DependencyFinder {
 }
 
 extension ServerSettings {
-  /// Whether the clients are code under test, and not only tools that test the servers. A cluster of replicas is what
-  /// its clients test.
-  var testsClients: Bool {
-    keepsClients
-      || nodes.count == 1 && clients.contains { $0.setup.client.builtIn == nil && $0.setup.client.command != nil }
-  }
-
+  /// Whether the clients are code under test, and not only tools that test the servers.
   var keepsClients: Bool { clients.contains(where: \.setup.client.isKept) }
 
   package var hasServices: Bool {
     // Roles that elect one leader together, such as a primary and its replicas, are one system.
     let isOneSystem =
       Hosts.roles(of: nodes).count == 1 || nodes.indices.allSatisfy { program(of: $0).leader != nil }
-    return !isOneSystem || testsClients
+    return !isOneSystem || keepsClients
   }
 
   /// Whether the scenario ties a node to its first address.

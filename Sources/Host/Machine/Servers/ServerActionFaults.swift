@@ -14,7 +14,7 @@ extension ServerSettings {
 
   // Each fault kind needs its own type.
   private enum Run: ActionName { static let kind = OperatorAction.Kind.run }
-  private enum Signal: ActionName { static let kind = OperatorAction.Kind.signal }
+  fileprivate enum Signal: ActionName { static let kind = OperatorAction.Kind.signal }
   fileprivate enum Stop: ActionName { static let kind = OperatorAction.Kind.stop }
   private enum Start: ActionName { static let kind = OperatorAction.Kind.start }
   private enum Retire: ActionName { static let kind = OperatorAction.Kind.retire }
@@ -120,7 +120,10 @@ extension SingleAction: HuntedFault where Name == ServerSettings.Stop {
 
   static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
     let stop = FaultAction(Self(action: .stop(target.nodeSelector, atMost: length * 3 / 4)))
-    return [Experiment("SIGTERM", target.testsRecovery ? .common : .uncommon, stop)]
+    let hangUp = OperatorAction(kind: .signal, hosts: target.nodeSelector, signal: .hangUp)
+    let reload = Experiment("reload", .uncommon, FaultAction(SingleAction<ServerSettings.Signal>(action: hangUp)))
+    return target.testsRecovery
+      ? [Experiment("SIGTERM", .common, stop), reload] : [Experiment("SIGTERM", .uncommon, stop)]
   }
 }
 

@@ -24,7 +24,8 @@ struct OperatorAction: Hashable, Sendable {
     case windowChange = "WINCH"
 
     var number: Int32 { [1, 2, 3, 9, 10, 12, 15, 18, 19, 28][Self.allCases.firstIndex(of: self) ?? 0] }
-    var requestsTermination: Bool { [.interrupt, .quit, .kill, .terminate].contains(self) }
+    /// Whether a correct server may exit. Some reload at `HUP`, and the others take it like `TERM`.
+    var mayEndServer: Bool { [.hangUp, .interrupt, .quit, .kill, .terminate].contains(self) }
   }
 
   var kind: Kind
@@ -50,7 +51,7 @@ struct OperatorAction: Hashable, Sendable {
   var instruction: Instruction.Kind {
     switch kind {
     case .run, .signal, .files, .http, .wipe:
-      .order(self, endsServer: kind == .signal && signal.requestsTermination)
+      .order(self, endsServer: kind == .signal && signal.mayEndServer)
     case .stop: .stop(stop)
     case .start: .start(variant: variant)
     case .retire: .retire
@@ -141,7 +142,7 @@ extension OperatorAction {
         )
       case .signal:
         (
-          "Sends a signal to servers. A server that exits in response to `TERM`, `INT`, `QUIT` or `KILL` "
+          "Sends a signal to servers. A server that exits in response to `HUP`, `TERM`, `INT`, `QUIT` or `KILL` "
             + "is restarted immediately.",
           [
             Key("name", \.signal, .word, "The signal to send, such as `HUP` or `USR1`.").required,

@@ -215,7 +215,8 @@ final class ServerNode: HostRole {
   /// arbitrary nonzero code. Such an exit counts only if it happens shortly after the signal.
   private func wasRequested(_ end: ProcessEnd, of name: String?, at now: Instant) -> Bool {
     guard let (signal, time) = terminationRequests[name], end.limit == nil else { return false }
-    return now - time <= Self.terminationGracePeriod
+    // An error during a reload is a failure.
+    return now - time <= Self.terminationGracePeriod && signal != OperatorAction.Signal.hangUp.number
       || [.exited(0), .exited(128 + signal), .killed(signal: signal)].contains(end)
   }
 
@@ -363,7 +364,7 @@ final class ServerNode: HostRole {
   /// - Parameter name: the name of an additional process, or nil for the server.
   func signal(_ signal: OperatorAction.Signal, to name: String?) -> Bool {
     guard phase == .running, let receiver = processes.first(where: { $0.name == name }) else { return false }
-    if signal.requestsTermination { terminationRequests[name] = (signal.number, host.clock) }
+    if signal.mayEndServer { terminationRequests[name] = (signal.number, host.clock) }
     send(signal.number, to: receiver.process)
     return true
   }

@@ -46,8 +46,6 @@ package final class NodeValues {
   package private(set) var leadsSince: Instant?
   /// What the invariants have not seen yet.
   package var events: [ValueEvent] = []
-  /// Called with the previous values after each report.
-  package var onReport: (([String: String]) -> Void)?
   package let monitor: ValueMonitor
   private let secrets: Secrets
 
@@ -100,7 +98,6 @@ package final class NodeValues {
 
   private func take(_ whole: ValueReport, at now: Instant) {
     guard !whole.values.isEmpty else { return }
-    let old = latest
     var report = whole
     report.values = [:]
     for (name, text) in whole.values.sorted(by: { $0.key < $1.key })
@@ -113,7 +110,6 @@ package final class NodeValues {
       leadsSince = !leads ? nil : report.isTransition ? now : leadsSince ?? now
     }
     events.append(.reported(report))
-    onReport?(old)
   }
 
   /// A server whose role cannot be read no longer counts as the leader.
@@ -146,27 +142,5 @@ package final class NodeValues {
       detailNames[name] = kept
       return (kept, .text(name == ValueName.role ? text.lowercased() : text))
     }
-  }
-
-  /// Describes for a hunt how this node relates to the others, if one of its rarely changing values has changed.
-  package func change(from old: [String: String], among others: @autoclosure () -> [NodeValues]) -> (
-    name: String, situation: String
-  )? {
-    let own = latest
-    let rare = [ValueName.role, ValueName.installs, ValueName.members, ValueName.snapshot, ValueName.term]
-    guard let changed = rare.first(where: { own[$0] != old[$0] && (old[$0] != nil || $0 == ValueName.installs) })
-    else { return nil }
-    let others = others()
-    func relation(_ name: String) -> String {
-      guard let number = own[name].flatMap(ReportedNumber.init) else { return "" }
-      let numbers = others.compactMap { $0.latest[name].flatMap(ReportedNumber.init) }
-      return (numbers.contains { $0 > number } ? "<" : "") + (numbers.contains { $0 < number } ? ">" : "")
-    }
-    let position = ValueName.logPositions.first { own[$0] != nil } ?? ValueName.commit
-    let hasOtherLeader = others.contains { $0.leadsSince != nil }
-    let situation =
-      "\(own[ValueName.role] ?? "") \(relation(ValueName.term)) \(relation(position)) "
-      + "\(own[position] == own[ValueName.commit]) \(hasOtherLeader)"
-    return (changed, situation)
   }
 }

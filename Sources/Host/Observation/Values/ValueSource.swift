@@ -56,7 +56,7 @@ package struct ValueSource: Hashable, Sendable {
         .written { $0.isOptional }
     } check: { _, fields throws(ScenarioError) in
       let hasRequest = fields.optional("request") != nil
-      let (kind, _) = try fields.exactlyOne(of: ["log", hasRequest ? "request" : "metric", "command"])
+      let (kind, _) = try fields.exactlyOne(of: ["log", "request", "command"] + (hasRequest ? [] : ["metric"]))
       if let match = fields.optional("match"), kind != "command" {
         throw match.keyError("this key requires `command`")
       }

@@ -25,8 +25,9 @@ package final class HostProcesses {
     self.machine = machine
   }
 
-  /// Returns the work of the processes. Call this once, at the end of the run.
-  package func finishUsage(of name: String, isClient: Bool) -> [PhaseUsage] {
+  /// Returns the work of the processes so far.
+  package func usage(of name: String, isClient: Bool) -> [PhaseUsage] {
+    var usage = usage
     usage.close(self.machine)
     return usage.phases(of: name, isClient: isClient)
   }

@@ -60,7 +60,7 @@ package struct NewAddress: DependencyFault {
   }
 
   package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
-    guard target.testsRecovery, target.dependency?.canCalleeMove == true else { return [] }
+    guard target.dependency?.canCalleeMove == true else { return [] }
     return [Experiment("new address", .common, FaultAction(NewAddress(hosts: target.nodeSelector)))]
   }
 }
@@ -98,7 +98,7 @@ package struct DNSFault: DependencyFault {
   package func change(_ host: inout HostState) { host.networkFaults.append(FaultAction(self)) }
 
   package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] {
-    guard target.testsRecovery, let dependency = target.dependency, dependency.usesName else { return [] }
+    guard let dependency = target.dependency, dependency.usesName else { return [] }
     func fault(_ lookups: Lookups) -> FaultAction {
       FaultAction(DNSFault(hosts: target.callerSelector, lookups: lookups))
     }
@@ -106,11 +106,15 @@ package struct DNSFault: DependencyFault {
     let reset = FaultAction.resetConnections(of: target)
     var stale = Experiment("stale DNS", .variation, fault(.stale))
     stale.briefActions = [FaultAction(NewAddress(hosts: target.nodeSelector))]
+    // Many programs resolve names only when they start.
+    var restart = Experiment("restart while DNS fails", .variation, fault(.fail))
+    restart.briefActions = [.crash(target.callerSelector)]
     return [
       Experiment("DNS fails", .uncommon, fault(.fail), reset),
       Experiment("long DNS outage", .variation, fault(.fail), reset, course: .long),
       Experiment("name not found", .variation, fault(.notFound), reset),
+      Experiment("DNS times out", .variation, fault(.timeOut), reset),
       Experiment("slow DNS", .variation, fault(.slow), reset),
-    ] + (dependency.canCalleeMove ? [stale] : [])
+    ] + (dependency.canCalleeMove ? [stale] : []) + (dependency.caller == nil ? [] : [restart])
   }
 }

@@ -1,5 +1,6 @@
 import FaultlineEngine
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineSockets
 
 /// A device between a host and the network, which applies the host's `ConnectionFault`s. It outlasts the host's crashes.
@@ -28,6 +29,10 @@ package struct Middlebox {
     var limits: [Flow: Int64] = [:]
     /// The beginning of each request whose response is to be dropped.
     var requests: [Flow: String] = [:]
+    var splitters: [Flow: RequestSplitter] = [:]
+    /// The number of matching requests so far, and what the `nth` of them looked like.
+    var requestCount = 0
+    var selected: String?
   }
 
   /// What happens to a packet.
@@ -114,7 +119,7 @@ package struct Middlebox {
         case .forget: expire(flow, packet, by: index, at: now)
         case .block: block(packet, by: index)
         case .cut: hasData ? cut(flow, packet, isRequest: isIncoming, by: index) : nil
-        case .loseRequest: hasData && isIncoming ? loseRequest(flow, packet, by: index) : nil
+        case .loseRequest: hasData ? loseRequest(flow, packet, isRequest: isIncoming, by: index) : nil
         case .loseResponse: hasData ? loseResponse(flow, packet, isRequest: isIncoming, by: index) : nil
         }
       if let decision { return decision }
@@ -157,8 +162,8 @@ package struct Middlebox {
     return Decision(forwarded: last.payload.isEmpty ? nil : last, resets: true)
   }
 
-  private mutating func loseRequest(_ flow: Flow, _ packet: Packet, by index: Int) -> Decision? {
-    guard rules[index].losses < rules[index].rule.times, isRequested(packet, by: index) else { return nil }
+  private mutating func loseRequest(_ flow: Flow, _ packet: Packet, isRequest: Bool, by index: Int) -> Decision? {
+    guard selects(packet, on: flow, isRequest: isRequest, by: index) else { return nil }
     let request = RequestText.printable(packet.payload.prefix(Self.maxQuotedBytes))
     guard let status = rules[index].rule.status else {
       return lose(flow, .requestsLost, "the request “\(request)” is lost", by: index)
@@ -175,15 +180,15 @@ package struct Middlebox {
   }
 
   private mutating func loseResponse(_ flow: Flow, _ packet: Packet, isRequest: Bool, by index: Int) -> Decision? {
-    guard rules[index].losses < rules[index].rule.times else { return nil }
-    guard !isRequest else {
-      if rules[index].requests[flow] == nil, isRequested(packet, by: index) {
-        rules[index].requests[flow] = RequestText.printable(packet.payload.prefix(Self.maxQuotedBytes))
-      }
-      return nil
+    if selects(packet, on: flow, isRequest: isRequest, by: index), rules[index].requests[flow] == nil {
+      rules[index].requests[flow] = RequestText.printable(packet.payload.prefix(Self.maxQuotedBytes))
     }
-    guard let request = rules[index].requests.removeValue(forKey: flow) else { return nil }
     let rule = rules[index].rule
+    // The server has not executed a request to which it says `100 Continue`.
+    let isInterim = packet.payload.starts(with: "HTTP/1.1 100 ".utf8)
+    guard !isRequest, !isInterim, rules[index].losses < rule.times,
+      let request = rules[index].requests.removeValue(forKey: flow)
+    else { return nil }
     let fate = rule.status.map { "is replaced by \($0)" } ?? "is lost"
     var decision = lose(flow, .responsesLost, "the response to “\(request)” \(fate)", by: index)
     var replacement = packet
@@ -203,11 +208,31 @@ package struct Middlebox {
     Array(HTTPMessage.bytes("HTTP/1.1 \(status) Injected Error", ["Content-Length: 0", "Connection: close"]))
   }
 
-  /// Whether a packet matches the rule's `request`, as it is, without its unprintable bytes, or by its name.
-  private func isRequested(_ packet: Packet, by index: Int) -> Bool {
-    guard rules[index].rule.status == nil || RequestText.isHTTP(packet.payload) else { return false }
-    guard let pattern = rules[index].rule.request else { return true }
-    return pattern.matchesQuickly(String(decoding: packet.payload, as: UTF8.self))
+  /// Takes each data packet of a connection, and returns whether it is a request that the rule fails.
+  private mutating func selects(_ packet: Packet, on flow: Flow, isRequest: Bool, by index: Int) -> Bool {
+    let rule = rules[index].rule
+    guard isRequest else {
+      rules[index].splitters[flow]?.observeResponse()
+      return false
+    }
+    let isFirstPacket = rules[index].splitters[flow, default: RequestSplitter()].beginsRequest(packet)
+    guard rules[index].losses < rule.times else { return false }
+    if case .matching(let pattern) = rule.request, !Self.isMatch(packet, pattern) { return false }
+    if case .position(let nth) = rule.request {
+      guard isFirstPacket else { return false }
+      // A retry looks like the request that it repeats.
+      let name = RequestText.name(of: packet.payload)
+      let appearance = name.isEmpty ? "\(packet.payload.count)" : name
+      rules[index].requestCount += 1
+      if rules[index].requestCount == nth { rules[index].selected = appearance }
+      guard rules[index].selected == appearance else { return false }
+    }
+    return rule.status == nil || RequestText.isHTTP(packet.payload)
+  }
+
+  /// Whether a packet matches a pattern as it is, without its unprintable bytes, or by its name.
+  private static func isMatch(_ packet: Packet, _ pattern: TextPattern) -> Bool {
+    pattern.matchesQuickly(String(decoding: packet.payload, as: UTF8.self))
       || pattern.matchesQuickly(RequestText.printable(packet.payload[...]))
       || pattern.matchesQuickly(RequestText.name(of: packet.payload))
   }

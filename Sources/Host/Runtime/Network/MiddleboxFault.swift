@@ -16,6 +16,26 @@ package struct MiddleboxRule: Hashable, Sendable {
 
   enum Direction: String, CaseIterable, Sendable { case responses, requests }
 
+  enum Request: Hashable, Sendable {
+    case matching(TextPattern)
+    /// The request at this position since the fault began, and the later ones that look like it.
+    case position(Int)
+
+    fileprivate static let format = Format(
+      read: { field throws(ScenarioError) in
+        guard case .text(let text, plain: true) = field.value.content, Int(text) != nil else {
+          return .matching(try Format.pattern.read(field))
+        }
+        return .position(Int(try field.integer(in: 1...1_000_000)))
+      },
+      write: { (request: Self) in
+        switch request {
+        case .matching(let pattern): Tree.string(pattern.text)
+        case .position(let position): Tree.number(position)
+        }
+      }, schema: ["type": ["string", "integer"]])
+  }
+
   let kind: Kind
   var port: UInt16?
   /// The nodes at the other end of the affected connections; empty for all hosts.
@@ -29,7 +49,7 @@ package struct MiddleboxRule: Hashable, Sendable {
   var idle: Nanoseconds?
   var bytes: UInt64 = 0
   var direction = Direction.responses
-  var request: TextPattern?
+  var request: Request?
   var times = 1
 }
 
@@ -87,7 +107,7 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
   package func name(_ hosts: Hosts) -> String {
     let port = rule.port.map { ":\($0)" } ?? ""
     let peers = rule.peers.isEmpty ? "" : " from \(hosts.name(rule.peers))"
-    let request = rule.request.map { " for '\($0.text)'" } ?? ""
+    let request = rule.request.map { " for request \(MiddleboxRule.Request.format.write($0))" } ?? ""
     let status = rule.status.map { " with \($0)" } ?? ""
     return "\(Self.key) \(hosts.name(self.hosts))\(port)\(peers)\(request)\(status)"
   }
@@ -114,7 +134,6 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
     }
     switch Name.kind {
     case .forget:
-      guard target.testsRecovery else { return [] }
       return [
         Experiment("forgotten connections", .common, fault()),
         Experiment("idle timeout", .variation, fault { $0.idle = .milliseconds(max(1, length.count / 8_000_000)) }),
@@ -122,27 +141,36 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
         Experiment("repeated resets", .variation, fault { $0.resets = true }, course: .repeated),
       ]
     case .block:
-      return target.testsRecovery ? [Experiment("closed port", .uncommon, fault { $0.resets = true })] : []
+      return [Experiment("closed port", .uncommon, fault { $0.resets = true })]
     case .cut:
-      return [Experiment("truncated responses", .uncommon, fault { $0.bytes = MiddleboxRule.truncatedSize })]
+      return MiddleboxRule.Direction.allCases.map { direction in
+        let cut = fault { rule in
+          rule.bytes = MiddleboxRule.truncatedSize
+          rule.direction = direction
+        }
+        return Experiment("truncated \(direction)", direction == .responses ? .uncommon : .variation, cut)
+      }
     case .loseRequest, .loseResponse:
-      return dependency.calls.flatMap { call in
+      return dependency.calls.enumerated().flatMap { position, call in
         let lost = Self(on: target) { rule in
-          rule.request = TextPattern(known: call.isEmpty ? #"\A\z"# : call.replacing(" ", with: ".*"))
+          rule.request = .position(call.nth)
           rule.times = Name.kind == .loseRequest ? MiddleboxRule.maxTimes : MiddleboxRule.huntedResponses
         }
-        var closed = lost
-        closed.rule.closes = true
-        var rejected = lost
-        rejected.rule.status = MiddleboxRule.huntedStatus
-        let name = call.isEmpty ? "binary" : call
+        func experiment(_ name: String, _ rank: Experiment.Rank, _ change: (inout MiddleboxRule) -> Void)
+          -> Experiment
+        {
+          var fault = lost
+          change(&fault.rule)
+          var experiment = Experiment("\(name): \(call.label)", rank, FaultAction(fault))
+          experiment.start = .milliseconds(call.afterMS)
+          return experiment
+        }
+        let rank = Experiment.Rank.singleCall(position: position)
+        let status = MiddleboxRule.huntedStatus
         let (subject, order) = Name.kind == .loseRequest ? ("request", "before") : ("response", "after")
-        let error = Experiment(
-          "\(MiddleboxRule.huntedStatus) \(order): \(name)", .singleCall, FaultAction(rejected))
-        return [Experiment("lost \(subject): \(name)", .singleCall, FaultAction(lost))]
-          + (dependency.speaksHTTP ? [error] : [])
-          + (Name.kind == .loseResponse
-            ? [Experiment("closed after: \(name)", .variation, FaultAction(closed))] : [])
+        return [experiment("lost \(subject)", rank) { _ in }]
+          + (call.isHTTP ? [experiment("\(status) \(order)", rank) { $0.status = status }] : [])
+          + (Name.kind == .loseResponse ? [experiment("closed after", .variation) { $0.closes = true }] : [])
       }
     }
   }
@@ -223,7 +251,10 @@ extension MiddleboxRule {
         explanation,
         [
           port.otherwise("all"), peers,
-          Key("request", \.request, .pattern, "A regular expression that the request must match.").otherwise("any"),
+          Key(
+            "request", \.request, Request.format,
+            "A regular expression that the request must match, or its position since the fault began."
+          ).otherwise("any"),
           Key("times", \.times, .integer(1...maxTimes), "The number of calls to fail.").written {
             $0.times != 1
           },

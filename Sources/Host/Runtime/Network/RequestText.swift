@@ -1,4 +1,29 @@
 import FaultlineOutcomes
+import FaultlineSockets
+
+/// Finds the beginnings of requests in the packets that the caller of one connection sends.
+package struct RequestSplitter {
+  /// Smaller packets end a request. Any full segment is larger.
+  private static let fullPacketSize = 1_400
+
+  /// The sequence number of the first byte that has not been sent yet.
+  private var nextSequence: Int64 = 0
+  private var isWithinRequest = false
+
+  package init() {}
+
+  /// Takes a data packet. Returns false if it is a retransmission, or continues a request.
+  package mutating func beginsRequest(_ packet: Packet) -> Bool {
+    let end = packet.sequence + Int64(packet.payload.count)
+    guard end > nextSequence else { return false }
+    nextSequence = end
+    let continuesRequest = isWithinRequest
+    isWithinRequest = packet.payload.count >= Self.fullPacketSize
+    return !continuesRequest
+  }
+
+  package mutating func observeResponse() { isWithinRequest = false }
+}
 
 /// The readable part of a request in an unknown protocol.
 package enum RequestText {
@@ -9,8 +34,9 @@ package enum RequestText {
   private static let maxDigits = 2
   /// If more words than this follow the same beginning of a request, they are data.
   private static let maxVariants = 4
-  /// The beginning of application data in TLS 1.2 and 1.3 (RFC 8446, section 5.2).
-  private static let encryptedRecordHeader: [UInt8] = [23, 3, 3]
+  /// A TLS record begins with its content type and the major version (RFC 8446, section 5.1).
+  private static let tlsContentTypes: ClosedRange<UInt8> = 20...23
+  private static let tlsVersion: UInt8 = 3
   private static let httpVersion = Array(" HTTP/1.".utf8)
   /// A PostgreSQL message begins with its type and its length, either of which may look like a letter.
   private static let postgresHeaderSize = 5
@@ -27,7 +53,7 @@ package enum RequestText {
 
   /// Returns the first words of a request that are not data, such as `INSERT INTO orders` or `POST orders`.
   package static func name(of payload: [UInt8]) -> String {
-    guard !payload.starts(with: encryptedRecordHeader) else { return "" }
+    if payload.count > 1, tlsContentTypes.contains(payload[0]), payload[1] == tlsVersion { return "" }
     let isPostgres = payload.count > postgresHeaderSize && payload[1] == 0 && payload[2] == 0
     var head = payload.dropFirst(isPostgres ? postgresHeaderSize : 0).prefix(maxBytes)
     let version = head.indices.first { head[$0] == httpVersion[0] && head[$0...].starts(with: httpVersion) }
@@ -41,8 +67,8 @@ package enum RequestText {
     return sentence(words.prefix(maxWords))
   }
 
-  /// Returns the names of the requests without the words that vary, the most frequent first.
-  package static func distinct(_ requests: [String]) -> [String] {
+  /// Maps the name of each request to that name without the words that vary.
+  package static func labels(of requests: [String]) -> [String: String] {
     let all = Set(requests).map { $0.split(separator: " ") }
     var names: [String: String] = [:]
     for words in all {
@@ -52,10 +78,7 @@ package enum RequestText {
       }
       names[words.joined(separator: " ")] = words[..<(varying ?? words.count)].joined(separator: " ")
     }
-    let groups = requests.grouped { names[$0] ?? $0 }.sorted {
-      ($0.elements.count, $1.key) > ($1.elements.count, $0.key)
-    }
-    return groups.map(\.key)
+    return names
   }
 
   private static func sentence(_ words: ArraySlice<ArraySlice<UInt8>>) -> String {

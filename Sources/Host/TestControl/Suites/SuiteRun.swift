@@ -113,6 +113,13 @@ package final class SuiteRun {
     host.log.note("\(test.name) \(outcome.rawValue)\(message.isEmpty ? "" : ": \(message)")")
   }
 
+  package func discountPasses() {
+    for (index, test) in (results ?? []).enumerated() where test.outcome == .passed {
+      results?[index].outcome = .skipped
+      results?[index].message = "none of its tests ran"
+    }
+  }
+
   package func finish(_ ending: Ending, explanation: String?, on host: HostContext) {
     var message =
       switch ending {

@@ -7,31 +7,46 @@ package enum TestEvent: Equatable {
   case ended(String, TestResult.Outcome, message: String)
 }
 
-/// Finds the results of tests in the output of Go, Rust's libtest, Swift Testing and XCTest, and in the Test Anything
-/// Protocol (testanything.org). It also notices when one of them, or Python's `unittest`, has run no test.
+/// Finds the results of tests in the output of Go, Rust's libtest, Swift Testing, XCTest and Python's `unittest`, and in
+/// the Test Anything Protocol (testanything.org). It also notices when one of them has run no test.
 package struct TestOutput {
   private static let goOutcomes: KeyValuePairs<String, TestResult.Outcome> = [
     "PASS": .passed, "FAIL": .failed, "SKIP": .skipped,
   ]
   /// The summaries of a test program that has run no test, and of one that has. A command may start several.
   private static let emptyRun = TextPattern(
-    known: #"no tests to run|\[no test files\]|^test result: ok\. 0 |(?:Test run with|Executed|^Ran) 0 tests"#)
+    known: #"no tests to run|\[no test files\]|^test result: ok\. 0 |(?:Test run with|Executed|^Ran) 0 tests"#
+      + #"|^\d+ tests?, \d+ benchmarks?$"#)
+  /// Node.js reports a suite as passed even if all of its tests were skipped. Its summary counts the tests.
+  private static let nodeSummary = TextPattern(known: #"^(?:#|ℹ) pass (\d+)$"#)
   private static let quietRun = TextPattern(
-    known: #"^test result: ok\. [1-9]|^ok\s+\S+\s+[\d.]+s$|Test run with [1-9]|^FAILED \("#)
-  /// How programs reject their arguments, or report that a file or a module is missing.
+    known: #"^test result: ok\. [1-9]|^ok\s+\S+\s+[\d.]+s$|Test run with [1-9]"#)
+  /// How programs reject their arguments, or report that a module is missing.
   private static let usage = TextPattern(
     known:
-      #"(?i)^usage:|\b(?:unrecognized|unknown|unexpected|invalid|illegal|bad) (?:argument|option|flag|command)"#
-      + #"|flag provided but not|no such (?:file|command)|(?:directory|command) not found"#
-      + #"|no module named|(?:cannot|can't|could not) (?:find|open)|no rule to make|missing script"#
+      #"(?i)^usage:|\b(?:unrecognized|unknown|unexpected|invalid|illegal|bad) (?:argument.|option|flag|command|regexp)"#
+      + #"|flag provided but not|no such command|command not found|-c: line \d+: syntax error"#
+      + #"|no module named|(?:cannot|can't|could not) find (?:module|package|main|`Cargo)|no rule to make|missing script"#
+      + #"|no test specified|could not read package\.json"#
       + #"|^ERROR: (?:not found|usage)|while loading conftest|not importable|_FailedTest"#)
+  /// A test can lose a race for a file too, so this blames the command line only if it names an argument.
+  private static let missingFile = TextPattern(
+    known: #"(?i)no such file|directory not found|(?:cannot|can't|could not) (?:find|open)"#)
   private static let swiftTest = TextPattern(
     known: #"^(?:\S+ +Test (".*?"|\S+\))(?: with \d+ test cases?)?|Test Case '(.*?)') "#
       + "(?:started|passed|failed|skipped|recorded an issue)")
 
   /// The line that blames the command line or the installation, unless a test has run.
   package private(set) var usageError: String?
+  private let arguments: [Substring]
   private var hasEmptyRun = false
+  /// The number of tests that have passed according to the summaries of Node.js; nil if there is none.
+  private var nodePasses: Int?
+  /// Whether a runner other than a TAP producer has shown itself, so that TAP lines are only the output of its tests.
+  private var hasOtherRunner = false
+  private var isVerboseGo = false
+  /// The number of tests that libtest has announced, until it prints its summary.
+  private var announcedRustTests: Substring?
   private var hasTests = false
   /// The first reason that Rust or Swift has given for the failure of each test.
   private var reasons: [String: String] = [:]
@@ -48,11 +63,18 @@ package struct TestOutput {
   /// The number of tests that `unittest` has found.
   private var unitTests: Substring?
 
-  package init() {}
+  /// - Parameter command: the command line of the tests.
+  package init(command: String) { arguments = command.split { $0.isWhitespace || "'\"=".contains($0) } }
+
+  /// Whether the runner's own summary says that no test has passed, whatever it has said about groups of tests.
+  package var deniesPasses: Bool { nodePasses == 0 }
 
   /// At the end of the output, stands for the results that a TAP plan has announced in vain, or for a run without tests.
   package var missingResults: TestEvent? {
     if hasEmptyRun, !hasTests { return .ended("the command", .skipped, message: "no test ran") }
+    if let count = announcedRustTests {
+      return .ended("the command", .failed, message: "it announced \(count) tests, and ended before their summary")
+    }
     guard tapResults < plannedResults else { return nil }
     return .ended("the TAP plan", .failed, message: "found \(tapResults) of \(plannedResults) results")
   }
@@ -62,24 +84,37 @@ package struct TestOutput {
     if !line.hasPrefix("    ") { isListingRustFailures = line == "failures:" }
     guard !words.isEmpty else { return nil }
     // The results of subtests are indented.
-    let event =
-      rustEvent(in: line, words) ?? swiftEvent(in: line) ?? goEvent(in: line, words)
-      ?? (line.first?.isWhitespace == true ? nil : tapEvent(words[...]))
-    // `unittest` counts a module that it cannot load as a test.
-    let isUnloadable = usageError?.contains("_FailedTest") == true
-    hasTests = hasTests || event != nil || Self.quietRun.matches(line) && !isUnloadable
+    let ofRunner =
+      rustEvent(in: line, words) ?? swiftEvent(in: line) ?? goEvent(in: line, words) ?? unitTestEvent(words)
+    hasOtherRunner = hasOtherRunner || ofRunner != nil && !isTAP
+    let event = ofRunner ?? (hasOtherRunner || line.first?.isWhitespace == true ? nil : tapEvent(words[...]))
+    hasTests = hasTests || event != nil || Self.quietRun.matches(line)
+    if let count = Self.nodeSummary.capture(in: line).flatMap({ Int($0) }) {
+      nodePasses = (nodePasses ?? 0) + count
+      hasEmptyRun = hasEmptyRun || count == 0
+    }
     if words.count > 2, words[0] == "Ran", words[2].hasPrefix("test") { unitTests = words[1] }
     let isAllSkipped = unitTests.map { line == "OK (skipped=\($0))" } ?? false
     hasEmptyRun = hasEmptyRun || isAllSkipped || Self.emptyRun.matches(line)
     // A synopsis does not say what is wrong.
     let isExplained = usageError?.lowercased().contains("usage:") == false
-    if hasTests { usageError = nil } else if !isExplained, Self.usage.matches(line) { usageError = line }
+    if hasTests { usageError = nil } else if !isExplained, blamesCommand(line) { usageError = line }
     return event
+  }
+
+  private func blamesCommand(_ line: String) -> Bool {
+    Self.usage.matches(line)
+      || Self.missingFile.matches(line)
+        && arguments.contains { !$0.hasPrefix("-") && line.contains($0.trimmingPrefix("./")) }
   }
 
   /// A failure counts only when libtest lists it at the end, because its message comes before that, in every format.
   private mutating func rustEvent(in line: String, _ words: [Substring]) -> TestEvent? {
     let text = words.joined(separator: " ")
+    if words.count == 3, words[0] == "running", Int(words[1]) != nil, words[2].hasPrefix("test") {
+      announcedRustTests = words[1]
+    }
+    if line.contains("test result: ") { announcedRustTests = nil }
     if isListingRustFailures, line != "failures:" {
       return .ended(text, .failed, message: reasons.removeValue(forKey: text) ?? "")
     }
@@ -121,18 +156,31 @@ package struct TestOutput {
   private mutating func goEvent(in line: String, _ words: [Substring]) -> TestEvent? {
     if words.count == 3, words.starts(with: ["===", "RUN"]), !words[2].contains("/") {
       logged = ""
+      isVerboseGo = true
       runningGoTests.append(words[2])
       return .started(String(words[2]))
     }
     for (word, outcome) in Self.goOutcomes {
       // The result follows the test's own output, which may lack a newline.
       let running = runningGoTests.firstIndex { line.contains("--- \(word): \($0) (") }
-      let quiet = line.hasPrefix("--- \(word): ") ? words.dropFirst(2).first : nil
+      let quiet = !isVerboseGo && line.hasPrefix("--- \(word): ") ? words.dropFirst(2).first : nil
       guard let name = running.map({ runningGoTests.remove(at: $0) }) ?? quiet else { continue }
       return .ended(String(name), outcome, message: outcome == .passed ? "" : logged)
     }
     if words[0].contains(".go:") { logged = words.joined(separator: " ") }
     return nil
+  }
+
+  /// Reads `FAIL: name (class)`, and the `name (class) ... ok` of a verbose run.
+  private func unitTestEvent(_ words: [Substring]) -> TestEvent? {
+    let hasFailed = ["FAIL:", "ERROR:"].contains(words[0])
+    let test = words.dropFirst(hasFailed ? 1 : 0).prefix(2)
+    // `unittest` counts a module that it cannot load as a test.
+    guard test.count == 2, let name = test.first, let place = test.last, name.hasPrefix("test"),
+      place.hasPrefix("("), place.hasSuffix(")"), !place.contains("_FailedTest")
+    else { return nil }
+    guard hasFailed || words.suffix(2) == ["...", "ok"] else { return nil }
+    return .ended(test.joined(separator: " "), hasFailed ? .failed : .passed, message: "")
   }
 
   private mutating func tapEvent(_ words: ArraySlice<Substring>) -> TestEvent? {

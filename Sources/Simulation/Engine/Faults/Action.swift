@@ -356,7 +356,7 @@ extension Simulation {
       case .retire, .wait, .crash: "actions were left"
       }
     let last = plan.system?.lastError(of: host.index).map { " (\($0))" } ?? ""
-    noteFailure(of: fault, on: host, "when the time was over, \(awaited)\(last)")
+    noteFailure(of: fault, on: host, "when its time (`for`) was over, \(awaited)\(last)")
   }
 
   private mutating func noteFailure(of fault: ActiveFault, on host: NodeID, _ reason: String) {

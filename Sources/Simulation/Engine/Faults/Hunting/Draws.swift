@@ -49,12 +49,24 @@ package final class Draws {
     }
   }
 
-  /// Returns a log-uniform duration, truncated to two significant digits to keep findings readable.
+  /// Returns a log-uniform duration.
   package func time(_ least: Nanoseconds, _ most: Nanoseconds) -> Nanoseconds {
     let low = max(1, Int(least.count))
-    let drawn = logarithmic(low...max(low, Int(most.count)))
-    var unit = 1
-    while drawn / unit >= 100 { unit *= 10 }
-    return Nanoseconds(Int64(drawn / unit * unit))
+    return Nanoseconds(Int64(logarithmic(low...max(low, Int(most.count))))).roundedToTwoDigits
+  }
+
+  package func uniformTime(_ least: Nanoseconds, _ most: Nanoseconds) -> Nanoseconds {
+    max(Nanoseconds(1), least + Nanoseconds(Int64(below(Int((most - least).count))))).roundedToTwoDigits
+  }
+}
+
+extension Nanoseconds {
+  package func rounded(downTo unit: Nanoseconds) -> Nanoseconds { unit * (count / unit.count) }
+
+  /// The duration without its less significant digits, which would make findings hard to read.
+  package var roundedToTwoDigits: Nanoseconds {
+    var unit = Nanoseconds(1)
+    while count / unit.count >= 100 { unit = unit * 10 }
+    return rounded(downTo: unit)
   }
 }

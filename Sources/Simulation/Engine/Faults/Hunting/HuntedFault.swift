@@ -9,6 +9,8 @@ package protocol HuntedFault: Fault {
   static func traits(in space: FaultSpace) -> HuntTraits?
   /// Returns random faults that start together and mainly affect `target`. The result is usually one fault.
   static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource) -> [FaultAction]
+  /// Returns each form of a kind that a scenario must request, with its name. A hunt's survey tries all of them.
+  static func variants(on target: Selector, _ source: FaultSource) -> [(name: String, action: FaultAction)]
   /// Returns the ways in which a hunt tries this kind on one dependency or node, before it combines faults.
   static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment]
   /// The time that a correct program may need to notice the fault, after the fault has ended.
@@ -21,6 +23,8 @@ package protocol HuntedFault: Fault {
 
 extension HuntedFault {
   package static var isDestructive: Bool { false }
+  package static func variants(on target: Selector, _ source: FaultSource) -> [(name: String, action: FaultAction)]
+  { [] }
   package static func experiments(on target: ExperimentTarget, lasting length: Nanoseconds) -> [Experiment] { [] }
   package var detectionTime: Nanoseconds { .zero }
   package func mutated(_ draws: Draws) -> Self { self }

@@ -160,7 +160,7 @@ extension Crash: HuntedFault {
     let crash = FaultAction.crash(target.nodeSelector)
     guard target.testsRecovery else { return [Experiment("crash", .uncommon, crash)] }
     return [
-      Experiment("crash", .common, crash), Experiment("long outage", .common, crash, course: .long),
+      Experiment("crash", .common, crash), Experiment("long outage", .common, crash, course: .longest),
       Experiment("repeated crashes", .variation, crash, course: .repeated),
     ]
   }
@@ -195,5 +195,10 @@ extension Wipe: HuntedFault {
     -> [FaultAction]
   {
     [.wipe(target)]
+  }
+
+  package static func variants(on target: Selector, _ source: FaultSource) -> [(name: String, action: FaultAction)]
+  {
+    [(key, .wipe(target))]
   }
 }

@@ -140,13 +140,22 @@ extension Damage: HuntedFault {
   package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
     -> [FaultAction]
   {
+    [source.draws.one(of: variants(on: target, source)).action]
+  }
+
+  package static func variants(on target: Selector, _ source: FaultSource) -> [(name: String, action: FaultAction)]
+  {
     var damage = Damage(hosts: target, records: 1)
+    guard source.space.isReal else { return [(key, FaultAction(damage))] }
     // Client data is usually in the files that a server writes most often.
     let files = source.writtenFiles
     if !files.isEmpty, source.draws.happens(.damagesBusyFile) {
       damage.path = files[source.draws.index(weighted: files.map { Double($0.count) })].path
     }
-    return [FaultAction(damage)]
+    return Kind.allCases.map { kind in
+      damage.kind = kind
+      return ("\(key) (\(kind.rawValue))", FaultAction(damage))
+    }
   }
 
   package var simplified: [Damage] { records > 1 ? [Damage(hosts: hosts, records: 1, path: path, kind: kind)] : [] }

@@ -333,7 +333,7 @@ extension Partition: HuntedFault {
     if source.space.targetsMinority {
       shapes.append(.isolate(.hosts(source.victims)))
     } else {
-      shapes += (nodes > 1 ? [.halves] : []) + (nodes > 2 ? [.bridge] : [])
+      shapes += (nodes > 1 ? [.halves] : []) + (nodes > 2 ? [.bridge] : []) + (nodes > 3 ? [.ring] : [])
     }
     return [
       FaultAction(Partition(shape: source.draws.one(of: shapes), holds: source.draws.happens(.partitionHolds)))

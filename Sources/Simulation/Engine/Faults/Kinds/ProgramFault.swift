@@ -108,12 +108,17 @@ extension CallError: HuntedFault {
       // A simulated program makes no system calls, so its disk fails instead.
       return [.disk(source.widened(target), \.failure, Ratio(UInt64(source.draws.logarithmic(2...50)), 100))]
     }
-    let failures: [(FaultTrigger.Call, Outcome)] = [
-      (.write, .inputOutput), (.write, .short), (.sync, .inputOutput), (.sync, .inputOutput),
-      (.rename, .inputOutput), (.create, .inputOutput),
-    ]
-    let (call, outcome) = source.draws.one(of: failures)
-    return [FaultAction(CallError(hosts: target, calls: [call], outcome: outcome))]
+    return [source.draws.one(of: variants(on: target, source)).action]
+  }
+
+  package static func variants(on target: Selector, _ source: FaultSource) -> [(name: String, action: FaultAction)]
+  {
+    guard source.space.isReal else { return [] }
+    let calls = FaultTrigger.Call.allCases.filter { $0 != .send }
+    let errors =
+      calls.map { CallError(hosts: target, calls: [$0]) }
+      + Outcome.allCases.filter { $0 != blank.outcome }.map { CallError(hosts: target, outcome: $0) }
+    return errors.map { ("\($0.outcome.rawValue) on \($0.calls[0].rawValue)", FaultAction($0)) }
   }
 }
 
