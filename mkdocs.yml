@@ -48,96 +48,66 @@ nav:
       - docs/guide/7-harm.md
   - How-to:
       - Test your system:
+          - docs/how-to/tests.md
           - docs/how-to/servers.md
           - docs/how-to/compose.md
-          - docs/how-to/images.md
-          - docs/how-to/clusters.md
-          - docs/how-to/heal-real-servers.md
           - docs/how-to/clients.md
-          - docs/how-to/fault-tests.md
-          - docs/how-to/toxiproxy.md
-          - docs/how-to/existing-tests.md
-          - docs/how-to/your-own-programs.md
           - docs/how-to/your-own-nodes.md
       - Find and debug failures:
           - docs/how-to/hunt.md
-          - docs/how-to/invariants.md
-          - docs/how-to/steps.md
           - docs/how-to/services.md
-          - docs/how-to/findings.md
+          - docs/how-to/invariants.md
           - docs/how-to/crashes.md
-          - docs/how-to/transactions.md
           - docs/how-to/histories.md
           - docs/how-to/sweeps.md
+          - docs/how-to/findings.md
           - docs/how-to/debugging.md
           - docs/how-to/ci.md
-      - Observability:
-          - docs/how-to/server-telemetry.md
-          - docs/how-to/dashboards.md
-          - docs/how-to/alerts.md
+          - docs/how-to/monitoring.md
+          - docs/how-to/assistants.md
       - Included programs:
           - docs/how-to/heal-a-cluster.md
           - docs/how-to/policies.md
           - docs/how-to/raft-variants.md
-          - docs/how-to/replication.md
           - docs/how-to/live.md
-          - docs/how-to/live-runs.md
-          - docs/how-to/certificates.md
           - docs/how-to/spire.md
   - Reference:
-      - Scenarios and simulation:
+      - Scenarios:
           - docs/reference/scenarios.md
           - docs/reference/workloads.md
           - docs/reference/world.md
-          - docs/reference/calls.md
           - docs/reference/determinism.md
           - docs/reference/campaigns.md
-          - docs/reference/search.md
           - docs/reference/hunt-strategy.md
           - docs/reference/glossary.md
       - Real programs:
           - docs/reference/machine.md
-          - docs/reference/server-faults.md
           - docs/reference/containers.md
           - docs/reference/client-protocol.md
-          - docs/reference/maelstrom.md
-          - docs/reference/tested-systems.md
-      - Checks:
-          - docs/reference/checkers.md
-          - docs/reference/liveness.md
-          - docs/reference/availability.md
+      - Checks and output:
           - docs/reference/verdicts.md
-          - docs/reference/linearizability.md
-          - docs/reference/isolation-models.md
-          - docs/reference/history-formats.md
-          - docs/reference/alert-evaluation.md
-      - Output:
+          - docs/reference/liveness.md
+          - docs/reference/consistency.md
           - docs/reference/artifacts.md
-          - docs/reference/report.md
-          - docs/reference/sweep-results.md
-          - docs/reference/stored-results.md
           - docs/reference/telemetry.md
-      - Protocols and APIs:
+      - Included programs:
           - docs/reference/raft.md
           - docs/reference/mesh.md
           - docs/reference/healing.md
-          - docs/reference/cluster-healing.md
           - docs/reference/policy-protocol.md
-          - docs/reference/score.md
           - docs/reference/crdt.md
           - docs/reference/identity.md
-          - docs/reference/certificate-validation.md
           - docs/reference/live-nodes.md
   - Internals:
       - docs/internals/architecture.md
-      - docs/internals/mutants.md
-      - docs/internals/reference-experiments.md
+      - docs/internals/testing.md
       - docs/internals/transcripts.md
   - Results:
       - results/bugs.md
       - results/services.md
       - results/flaky-tests.md
       - results/findings.md
+      - results/upstream.md
       - results/life-cycle.md
       - results/verdicts.md
       - results/crashes.md

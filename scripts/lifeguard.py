@@ -2,7 +2,7 @@
 """Runs the Lifeguard experiment with the mesh and with Debian's hashicorp/memberlist, and compares their results.
 
 A false positive is a member declaring a healthy member dead. Exits with 1 if the two implementations disagree
-for plain SWIM. They are known to differ in the other cases; see docs/internals/reference-experiments.md.
+for plain SWIM. They are known to differ in the other cases; see docs/internals/testing.md.
 Needs the Debian packages golang-go and golang-github-hashicorp-memberlist-dev.
 """
 

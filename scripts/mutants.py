@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that scenarios and tests detect the defects in Tests/Mutants. docs/internals/mutants.md explains the patches.
+"""Checks that scenarios and tests detect the defects in Tests/Mutants. docs/internals/testing.md explains the patches.
 
 All mutants are compiled into one executable, in which the environment variable MUTANT selects one. This is known as
 mutant schemata (Untch, Offutt and Harrold, "Mutation analysis using mutant schemata", 1993).

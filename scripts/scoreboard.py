@@ -34,6 +34,8 @@ ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redi
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
 JEPSEN = "https://jepsen.io/analyses"
 CONTROL_SEEDS = 3
+# The exit code after a run that was ended for its real time, and so has reported no CPU time.
+LOST_RUN_CODE = 70
 STAGES = ["survey", "random", "episodes", "mutation"]
 MODES = ["hunt", "nemesis", *(f"without-{stage}" for stage in STAGES)]
 # The nemesis suits a scenario of this duration, and its times grow with that of a longer one.
@@ -487,10 +489,13 @@ def nemesis_runs(system, seed):
         sweep = command("sweep", *system.hunt, *arguments.settings, *settings, *varied_settings(system, generator))
         with tempfile.TemporaryDirectory() as out:
             options = [f"--seeds={number}..{number}", "--jobs=1", "--no-report", f"--out={out}"]
+            start = time.monotonic()
             done = subprocess.run(sweep + options, capture_output=True, text=True)
-            assert done.returncode in (0, 1, 2), done.stderr
+            assert done.returncode in (0, 1, 2, LOST_RUN_CODE), done.stdout + done.stderr
             with contextlib.closing(sqlite3.connect(f"{out}/results.sqlite")) as database:
                 [(verdict, seconds, sentence, count)] = database.execute(query)
+        if done.returncode == LOST_RUN_CODE:
+            seconds, count = time.monotonic() - start, 0
         # The patterns of some bugs name faults, which a hunt writes without quotes.
         yield point, verdict, seconds, f"{sentence} " + settings[0].replace('"', ""), count
 

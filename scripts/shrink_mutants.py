@@ -169,7 +169,7 @@ fixed, so that it fails with every seed.
   the median operation count was {statistics.median(size[1] for size in hard):g},
   and shrinking took at most {max(size[2] for size in hard):.1f} s.
 - The table omits failures that
-  [could not be kept as regressions](../docs/internals/mutants.md#failures-without-a-regression).""")
+  [could not be kept as regressions](../docs/internals/testing.md#failures-without-a-regression).""")
 
 
 if sys.argv[1:2] == ["keep"] and len(sys.argv) == 5:

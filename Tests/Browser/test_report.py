@@ -476,7 +476,7 @@ def test_sweep_and_comparison_reports_fit_the_viewport(browser, tmp_path, width)
     for name, words in [("slow", "leader-crash"), ("comparison", "Paired differences")]:
         page = Page(browser, tmp_path / name, width=width)
         assert words in page.text("body")
-        assert page.tab.locator("svg .curve, svg .difference").count() >= 3
+        assert page.tab.locator("svg .series, svg .difference").count() >= 3
         assert page.tab.evaluate("document.documentElement.scrollWidth") <= width
         page.shot(f"{name if name == 'comparison' else 'sweep'}-{width}")
         page.__exit__(None)

@@ -433,7 +433,7 @@ def test_real_and_symbolic_certificates_give_the_same_digest(scenario):
     assert (real["verdict"], real["digest"]) == ("pass", symbolic["digest"])
 
 
-@pytest.mark.parametrize("page", ["how-to/spire", "how-to/certificates"])
+@pytest.mark.parametrize("page", ["how-to/spire"])
 def test_documented_commands_print_the_documented_output(page, tmp_path):
     """An ellipsis in the documented output matches any text."""
     # Each command begins with `./faultline live`.

@@ -11,14 +11,12 @@ from conftest import FAULTLINE, LAUNCHER, ROOT
     "page",
     [
         "reference/telemetry",
-        "how-to/dashboards",
-        "how-to/alerts",
+        "how-to/monitoring",
         "how-to/findings",
         "how-to/policies",
-        "how-to/transactions",
         "how-to/histories",
-        "how-to/clusters",
-        "how-to/server-telemetry",
+        "how-to/servers",
+        "how-to/invariants",
     ],
 )
 def test_examples(page, tmp_path):

@@ -131,3 +131,11 @@ package enum HumanFormat {
     "\(value / base)\u{A0}\(large)\u{A0}\(twoDigits(value % base))\u{A0}\(small)"
   }
 }
+
+extension [String] {
+  /// The node names as an English list, such as `n1, n2 and n3`.
+  package var listed: String {
+    guard count > 1, let last else { return first ?? "no node" }
+    return dropLast().joined(separator: ", ") + " and " + last
+  }
+}

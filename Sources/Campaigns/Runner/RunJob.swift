@@ -15,6 +15,8 @@ package struct RunOptions: Codable, Sendable {
   package var directory: String?
   package var keepsPasses = true
   package var rendersReport = true
+  /// Whether a run that has passed gets a report too. That takes longer than the run, and can be done later.
+  package var rendersPasses = true
   /// Whether files are compressed; nil to compress only large ones.
   package var gzips: Bool?
   package var collectsSpans = true
@@ -126,13 +128,14 @@ package struct RunJob: WorkerJob {
     defer { streamed?.remove() }
     guard let store, options.keepsPasses || run.summary.verdict != .pass else { return run }
     let isLong = result.events > Run.maxRenderedEvents
-    if options.rendersReport, isLong, !options.isQuiet {
+    let rendersReport = options.rendersReport && (options.rendersPasses || run.summary.verdict != .pass)
+    if rendersReport, isLong, !options.isQuiet {
       Terminal.log(
         "\(scenario.name) seed \(seed): \(HumanFormat.count(result.events, "event")) are too many "
           + "for an automatic report; use 'faultline report'\n")
     }
     run.summary.artifacts = try store.keep(
-      result, run.summary, rendersReport: options.rendersReport && !isLong, gzips: options.gzips, while: goesOn)
+      result, run.summary, rendersReport: rendersReport && !isLong, gzips: options.gzips, while: goesOn)
     return run
   }
 

@@ -1,7 +1,7 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// The SQLite schema of sweep results, documented in `docs/reference/sweep-results.md`.
+/// The SQLite schema of sweep results, documented in `docs/reference/campaigns.md`.
 enum ResultSchema {
   /// The SQLite application ID (`FLTR`), which distinguishes result sets from other databases.
   static let applicationID = 0x464C_5452

@@ -147,7 +147,7 @@ extension RunResult {
     }
     summary.tests = tests
     summary.faults = recording.faults
-    summary.incidents = incidents
+    summary.incidents = incidents.map(completed)
     summary.group = group
     summary.measures = figures.filter { $0.count > 0 }.map { figures in
       var measure = Measure(
@@ -169,6 +169,24 @@ extension RunResult {
     summary.restarts = recovery?.restarts(names: recording.processes) ?? []
     summary.replay = replay
     return summary
+  }
+
+  /// Adds what the control loop could not know about an incident.
+  private func completed(_ original: RunSummary.Incident) -> RunSummary.Incident {
+    var incident = original
+    let faults = recording.faults.flatMap(\.occurrences).filter { fault in
+      fault.from.nanoseconds <= original.atNS
+        && fault.hosts.contains { recording.processes[$0.index] == original.subject }
+    }
+    incident.onsetNS = faults.map(\.from.nanoseconds).max()
+    if let group,
+      let action = original.actions.first(where: { $0.remediation == "replace" && $0.outcome == "done" })
+    {
+      let before = group.memberships.last { $0.atNS <= action.atNS }?.voters ?? []
+      let after = group.memberships.first { action.atNS < $0.atNS && !$0.voters.allSatisfy(before.contains) }
+      (incident.successor, incident.replacedNS) = (after?.voters.first { !before.contains($0) }, after?.atNS)
+    }
+    return incident
   }
 
   /// Inconclusive findings that are not tied to any expectation of the scenario.

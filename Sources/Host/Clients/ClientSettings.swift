@@ -61,7 +61,7 @@ package struct ClientSettings: Hashable, Sendable {
       ).written { $0.isKept }
       let suite = SuiteSettings.keys(nodes)
       Key("suite", \.suite, suite.format, suite.explanation).listing(suite).otherwise("none")
-        .page("how-to/fault-tests.md")
+        .page("how-to/tests.md#start-faults-from-a-test")
     } check: { client, fields throws(ScenarioError) in
       if client.isKept, client.command == nil {
         throw try fields.required("keep").keyError("this key requires `command`")

@@ -7,7 +7,7 @@ import FaultlineSockets
 import FaultlineTestControl
 
 /// The client that runs a test suite once, and serves the API through which the tests report results and start faults.
-/// See docs/how-to/fault-tests.md.
+/// See docs/how-to/tests.md.
 package final class SuiteClient: Client {
   private static let port: UInt16 = 8_470
 

@@ -30,7 +30,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
       With --pcap, the file has every packet between two hosts at its send time, including lost packets. Read it \
       with Wireshark or tshark.
 
-      With --dashboards, files with the same names in the directory are replaced. See docs/how-to/dashboards.md.
+      With --dashboards, files with the same names in the directory are replaced. See docs/how-to/monitoring.md.
       """)
 
   @Argument(

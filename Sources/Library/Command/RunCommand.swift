@@ -20,9 +20,9 @@ package struct RunCommand: AsyncParsableCommand {
       scenarios' sampling and propagation settings.
 
       `run --seeds 1..100 -- pytest tests` finds flaky tests without a scenario: it runs any test command on virtual \
-      time, with a different thread schedule for each seed. See docs/how-to/existing-tests.md. With \
+      time, with a different thread schedule for each seed. See docs/how-to/tests.md. With \
       `run compose.yaml -- pytest tests`, the tests run against services, and can start and stop faults. See \
-      docs/how-to/fault-tests.md.
+      docs/how-to/tests.md.
 
       With --resume, --shard or --engine slurm, the results are stored and printed like those of a sweep.
       """)
@@ -74,6 +74,10 @@ package struct RunCommand: AsyncParsableCommand {
   )
   var gzip: Bool?
 
+  @Flag(
+    help: "Print all measures of a single run, such as latencies and message counts. For many runs, use `sweep`.")
+  var measures = false
+
   @OptionGroup var logging: LogOptions
 
   @Flag(name: .customLong("no-diagnosis"), help: "Do not rerun a failure of real programs to diagnose its cause.")
@@ -121,6 +125,7 @@ package struct RunCommand: AsyncParsableCommand {
     }
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     runner.options = options(keeping: artifacts ?? (count <= Self.maxRunsWithFiles && !isAlone ? .all : .failures))
+    runner.options.rendersPasses = count == 1
     runner.failsFast = campaign.failFast
     runner.log = logging.log ? try logging.printer(for: files[0].scenario) : nil
     // Tests that pass leave nothing in their project. `rmdir` removes only empty directories.
@@ -138,7 +143,8 @@ package struct RunCommand: AsyncParsableCommand {
     FreedMemory.keepForNextRun()
     if seed == nil, seeds == nil { try runner.chooseSeedsOfFindings() }
     if twice { try runner.recordDigests() }
-    let printer = RunPrinter(runner: runner, output: campaign.output, settings: settings.texts)
+    let printer = RunPrinter(
+      runner: runner, output: campaign.output, settings: settings.texts, showsMeasures: measures)
     printer.announce()
     let results = try runner.run(show: printer.show)
     try printer.finish(results, wasRepeated: twice)

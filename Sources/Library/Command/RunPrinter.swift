@@ -11,6 +11,7 @@ struct RunPrinter {
   let runner: Runner
   let output: ReportArguments
   let settings: [String]
+  let showsMeasures: Bool
 
   private var runs: [PlannedRun] { runner.runs }
 
@@ -58,10 +59,23 @@ struct RunPrinter {
     } else if summaries.count > 1 {
       try print(SummaryText.sweepText(summaries, inconclusiveReasons: reasons, style: style, width: width))
     } else {
-      try print(summaries.map { SummaryText.text($0, style: style, width: width) }.joined())
+      for run in summaries {
+        try print(
+          SummaryText.text(
+            run, showsMeasures: showsMeasures, advice: advice(after: run), style: style, width: width))
+      }
       try print(reasons.map { "? \($0.sanitized)\n" }.joined())
     }
     if let junit = output.junit { try writeJUnit(results, to: junit) }
+  }
+
+  private func advice(after run: RunSummary) -> [(String, String)] {
+    guard run.tests.isEmpty else { return [] }
+    let shrink = Invocation.command(
+      ["shrink", runs[0].file.path, "--seed", "\(run.seed)"] + runner.replayArguments)
+    if run.verdict == .violation { return [("shrink", shrink)] }
+    return run.verdict == .pass && !showsMeasures
+      ? [("next", "add --seeds 1..100 for more runs, or --measures for details")] : []
   }
 
   private func logNotes(on results: Runner.Results, wasRepeated: Bool) {

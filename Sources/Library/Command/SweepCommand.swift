@@ -15,7 +15,7 @@ struct SweepCommand: ParsableCommand {
       sweep continues.
 
       The exit code reflects the worst run: 0 all passed · 1 a violation · 2 inconclusive · 70 a seed crashed, \
-      hung or ran out of memory. docs/reference/sweep-results.md explains the tables.
+      hung or ran out of memory. docs/reference/campaigns.md explains the tables.
       """)
 
   static let defaultTimeout = TimeSpan(argument: "60s")!

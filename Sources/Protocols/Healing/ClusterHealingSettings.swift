@@ -86,11 +86,11 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     Key(
       "thresholds", \.loop.system.sensors, { .thresholds(of: $0?.loop.system ?? .cluster) },
       "For each sensor, the value above which it indicates a fault, or `off`. For example: `{silence: 30s}`."
-    ).otherwise("those of the sensors").page("reference/cluster-healing.md#sensors")
+    ).otherwise("those of the sensors").page("reference/healing.md#sensors")
     Key(
       "playbook", \.loop.system.playbook, { .playbook(of: $0?.loop.system ?? .cluster) },
       "For each cause, the remediations to try in order. For example: `{member_down: [restart, replace]}`."
-    ).otherwise("the default playbook").page("reference/cluster-healing.md#sensors")
+    ).otherwise("the default playbook").page("reference/healing.md#sensors")
     Key(
       "remediations", \.loop.remediations, { .remediations(of: $0?.loop.system ?? .cluster) },
       "The remediation actions that the loop may use."
@@ -98,7 +98,7 @@ package struct ClusterHealingSettings: Hashable, Sendable {
     Key(
       "disable_safeguards", \.disabledSafeguards, .safeguards,
       "The safety checks to skip, in order to reproduce the mistakes of other loops."
-    ).page("reference/cluster-healing.md#safeguards")
+    ).page("reference/healing.md#safeguards")
     policyKey(external: external)
     Key(
       "cooldown", \.cooldown, time,

@@ -1,3 +1,4 @@
+import FaultlinePrimitives
 import FaultlineText
 
 /// The HTML report of `hunt` or `crashes`: the findings, and what the runs have tested.
@@ -26,6 +27,7 @@ package struct HuntPage {
             html.element("ul") { html in for gap in scenario.gaps { html.element("li", gap) } }
           }
         }
+        Self.addMatrix(of: scenario, prefix, to: &html)
         Self.addTested(in: scenario, prefix, to: &html)
         if let profile = scenario.profile { Self.add(profile, prefix, to: &html) }
       }
@@ -82,6 +84,24 @@ package struct HuntPage {
       html.table(
         headers: HuntReport.Profile.headers, numbers: [2, 3, 4, 5],
         rows: profile.rows.map { $0.map(Markup.Cell.text) })
+    }
+  }
+
+  /// Adds the survey as a grid. A failed cell opens the report of its finding.
+  private static func addMatrix(of scenario: HuntReport.Scenario, _ prefix: String, to html: inout Markup) {
+    func cell(_ row: HuntReport.MatrixRow) -> Markup {
+      let kind = row.isPass ? "passed" : row.finding == nil || row.isAccepted ? "" : "failed"
+      let report = scenario.findings.first { $0.id == row.finding }?.report
+      return "<a class=\"cell \(kind)\"\(report.map { " href=\"\($0)\"" } ?? "" as Markup)>\(row.result)</a>"
+    }
+    let subjects = scenario.tested.matrix.map(\.subject).distinct
+    let rows = scenario.tested.matrix.grouped(by: \.fault).map { fault, rows -> [Markup.Cell] in
+      [.text(fault)] + subjects.map { subject in .drawing(rows.first { $0.subject == subject }.map(cell) ?? "") }
+    }
+    guard !rows.isEmpty else { return }
+    html.element("section class=\"matrix\"") { html in
+      html.element("h2", "\(prefix)Resilience matrix")
+      html.table(headers: [""] + subjects, rows: rows)
     }
   }
 

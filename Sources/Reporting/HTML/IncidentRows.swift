@@ -47,21 +47,17 @@ struct IncidentRows {
     let end = summary.virtualNS
     for incident in summary.incidents.prefix(Self.maxBars) {
       let time = incident.atNS...max(incident.atNS, incident.endNS ?? end)
-      let label = Self.label(incident, during: time, summary.group)
+      let label = Self.label(incident)
       let length = end / Self.charactersPerRow * min(Int64(label.count), Self.charactersPerRow)
       // A label near the end of the run is moved to the left.
       let start = min(time.lowerBound, end - length)
       let row = reserve(from: start, until: max(time.upperBound, start + length))
-      let details = [
-        label, "diagnosed by \(incident.node) at \(HumanFormat.moment(incident.atNS))", incident.diagnosedBy,
-        incident.alerted.map { "alerted \($0)" }, incident.end,
-      ]
       let isResolved = ["closed", "contained"].contains(incident.end)
       bars.append(
         Bar(
           from: time.lowerBound, until: time.upperBound, row: row ?? Self.maxRows - 1,
           kind: isResolved ? "incident resolved" : "incident", label: row == nil ? "" : label,
-          title: details.compactMap(\.self).joined(separator: "; "),
+          title: incident.sentence,
           marks: Self.marks(incident, during: time, summary.group)))
     }
   }
@@ -75,17 +71,13 @@ struct IncidentRows {
   }
 
   /// Returns a text such as `n1: member down → replaced by n4`.
-  private static func label(_ incident: RunSummary.Incident, during time: ClosedRange<Int64>, _ group: GroupRecord?)
-    -> String
-  {
-    var steps = ["\(incident.subject): \(incident.cause.inWords)"]
-    for action in incident.actions {
-      let isReplacement = action.remediation == "replace" && action.outcome == "done"
-      let successor = isReplacement ? group?.firstNewVoter(from: action.atNS, until: time.upperBound) : nil
-      let outcome = action.isOpen || action.outcome == "done" ? "" : " \(action.outcome)"
-      let step = successor.map { "replaced by \($0)" } ?? action.remediation.inWords + outcome
-      if !steps.contains(step) { steps.append(step) }
+  private static func label(_ incident: RunSummary.Incident) -> String {
+    let actions = incident.actions.map {
+      $0.remediation.inWords + ($0.isOpen || $0.outcome == "done" ? "" : " \($0.outcome)")
     }
+    let steps =
+      ["\(incident.subject): \(incident.cause.inWords)"]
+      + (incident.successor.map { ["replaced by \($0)"] } ?? actions.distinct)
     return steps.joined(separator: " → ") + (incident.alerted == nil ? "" : " (alert)")
   }
 
@@ -106,12 +98,5 @@ struct IncidentRows {
       marks.append(Mark(at: alert.atNS, kind: .escalation, title: "alert: \(alert.reason)"))
     }
     return marks.sorted { $0.at < $1.at }
-  }
-}
-
-extension GroupRecord {
-  fileprivate func firstNewVoter(from start: Int64, until end: Int64) -> String? {
-    let before = memberships.last { $0.atNS <= start }?.voters ?? []
-    return memberships.filter { start < $0.atNS && $0.atNS <= end }.flatMap(\.voters).first { !before.contains($0) }
   }
 }

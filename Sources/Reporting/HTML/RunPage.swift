@@ -45,7 +45,7 @@ package struct RunPage {
         output(&html)
         recovery(&html)
         approximations(&html)
-        RunTables(record, story).write(into: &html)
+        RunTables(record).write(into: &html)
       },
       after: { html in
         let data = Data(compressed(RunPageData(record, story, lanes).bytes)).base64EncodedString()
@@ -57,7 +57,8 @@ package struct RunPage {
   // MARK: Sections
 
   private func verdict(_ html: inout Markup) {
-    PageFrame.verdict(&html, summary.verdict.rawValue, story.headline) { html in
+    PageFrame.verdict(&html, summary.verdict.rawValue, "\(summary.scenario) \(summary.outcome.what).") { html in
+      if let reason = summary.reason { html.element("p class=\"reason\"", reason + ".") }
       if !summary.description.isEmpty { html.note("The scenario: \(summary.description)") }
       for sentence in story.explanations { html.element("p", sentence) }
       if let live = summary.live { html.element("p", "This was a live run in real time: \(live).") }

@@ -30,9 +30,6 @@ package struct RunStory {
     for expectation in violatedExpectations.dropFirst(summary.violations.isEmpty ? 1 : 0) {
       sentences.append("Also violated: \(expectation.name), \(expectation.detail)".asSentence)
     }
-    sentences += violatedExpectations.compactMap { expectation in
-      Self.meanings.first { expectation.name == $0.name }.map { "“\($0.name.inWords)” counts \($0.words)." }
-    }
     sentences += repetitions
     if let moment {
       if let trigger { sentences.append(trigger) }
@@ -48,14 +45,6 @@ package struct RunStory {
     }
     return sentences
   }
-
-  /// Descriptions of the measures whose names are not self-explanatory.
-  private static let meanings: [(name: String, words: String)] = [
-    ("thrash", "actions repeated on the same node within a minute"),
-    ("false_alarms", "diagnoses that no fault explains"),
-    ("wrong_actions", "actions for incidents that no fault explains"),
-    ("incidents_open", "incidents still open a minute after their cause ended"),
-  ]
 
   private var violatedExpectations: [Finding] {
     // An expectation that only names a violated invariant adds nothing to the headline.
@@ -128,7 +117,7 @@ package struct RunStory {
       let actionNames = Set(group.flatMap(\.actions).map(\.remediation)).sorted()
       var sentence =
         "\(first.node) diagnosed \(first.cause.inWords) of \(first.subject) \(count) times (at \(times)\(count > 4 ? ", …" : ""))"
-      if !actionNames.isEmpty { sentence += ", applied \(Self.list(actionNames))" }
+      if !actionNames.isEmpty { sentence += ", applied \(actionNames.listed)" }
       var early: [String: Int] = [:]
       for incident in group {
         for name in faultsStillActive(as: incident) { early[name, default: 0] += 1 }
@@ -141,12 +130,11 @@ package struct RunStory {
   }
 
   /// Returns the names of the faults that were still active on an incident's hosts when the incident was closed.
-  /// Returns none for an incident about a dead node, because such an incident is closed as soon as other nodes take
-  /// over.
-  func faultsStillActive(as incident: RunSummary.Incident) -> [String] {
-    guard incident.isTrue, incident.end == "closed", let end = incident.endNS, incident.cause != "node_down" else {
-      return []
-    }
+  /// Returns none unless the incident has recurred, because a repair need not end the fault.
+  private func faultsStillActive(as incident: RunSummary.Incident) -> [String] {
+    guard incident.isTrue, incident.end == "closed", let end = incident.endNS,
+      repeatedIncidents.contains(where: { $0.contains(incident) })
+    else { return [] }
     return activeFaults(on: [incident.node, incident.subject], at: end)
   }
 
@@ -221,10 +209,10 @@ package struct RunStory {
     // Leaders first; else in the order of the nodes.
     let leaders = groups.filter { $0.elements[0].state.leadsTerm }
     let phrases = (leaders + groups.filter { !$0.elements[0].state.leadsTerm }).map { what, nodes in
-      let who = nodes.count > 8 ? "\(nodes.count) others" : Self.list(nodes.map(\.who))
+      let who = nodes.count > 8 ? "\(nodes.count) others" : nodes.map(\.who).listed
       return nodes.count == 1 ? "\(who) was \(what)" : "\(who) were \(nodes[0].state.phrase(isPlural: true))"
     }
-    return "At \(HumanFormat.moment(moment)) \(Self.list(phrases))."
+    return "At \(HumanFormat.moment(moment)) \(phrases.listed)."
   }
 
   /// The values that the trace has for a node at one time.
@@ -302,11 +290,6 @@ package struct RunStory {
       }
     }
     return merged
-  }
-
-  private static func list(_ words: [String]) -> String {
-    guard words.count > 1 else { return words.first ?? "" }
-    return words.dropLast().joined(separator: ", ") + " and " + words.last!
   }
 }
 

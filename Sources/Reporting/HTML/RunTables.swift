@@ -8,12 +8,7 @@ struct RunTables {
   private let record: RunRecord
   private var summary: RunSummary { record.summary }
 
-  private let story: RunStory
-
-  init(_ record: RunRecord, _ story: RunStory) {
-    self.record = record
-    self.story = story
-  }
+  init(_ record: RunRecord) { self.record = record }
 
   func write(into html: inout Markup) {
     expectations(&html)
@@ -100,23 +95,10 @@ struct RunTables {
   private func incidents(_ html: inout Markup) {
     guard !summary.incidents.isEmpty else { return }
     let rows: [[Cell]] = summary.incidents.map { incident in
-      let actions = incident.actions.map { action in
-        let whose = action.subject == incident.subject ? "" : " \(action.subject)"
-        return (action.atNS, " \(action.remediation)\(whose): \(action.isOpen ? "in progress" : action.outcome)")
-      }
-      let length = incident.endNS.map { " after \(HumanFormat.duration($0 - incident.atNS))" } ?? ""
-      let alert = incident.alerted.map { ["alerted \($0)"] } ?? []
-      let early = story.faultsStillActive(as: incident).map { "✗ while “\($0)” was still active" }
-      return [
-        .moment(incident.atNS), .text(incident.node),
-        .lines(["\(incident.cause.inWords) of \(incident.subject)", incident.diagnosedBy ?? ""]),
-        .text(incident.isTrue ? "a fault explains it" : "no fault explains it"), .moments(actions),
-        .lines([incident.end + length, incident.closedBy ?? ""] + alert + early),
-      ]
+      let actions = incident.actions.map { ($0.atNS, " \($0.remediation.inWords)") }
+      return [.moment(incident.atNS), .lines([incident.sentence, incident.closedBy ?? ""]), .moments(actions)]
     }
-    table(
-      &html, "Control loop incidents", "incidents",
-      headers: ["diagnosed", "by", "cause", "true positive?", "actions", "outcome"], rows: rows)
+    table(&html, "Control loop incidents", "incidents", headers: ["diagnosed", "incident", "actions"], rows: rows)
   }
 
   private func measures(_ html: inout Markup) {

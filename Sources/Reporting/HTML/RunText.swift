@@ -6,7 +6,6 @@ import FaultlineText
 package struct RunText {
   private let record: RunRecord
   private let story: RunStory
-  private let width = 72
 
   package init(_ record: RunRecord) {
     self.record = record
@@ -16,14 +15,9 @@ package struct RunText {
   package var text: String {
     var lines = [story.headline]
     lines += story.explanations.map { "  \($0)" }
-    lines += lanes
+    lines += story.keyEvents.map { "  \(HumanFormat.moment($0.at)): \($0.text)" }
     lines += before
-    lines += record.summary.incidents.prefix(4).map { incident in
-      let actionNames = incident.actions.map(\.remediation).joined(separator: ", ")
-      return "  ✚ \(HumanFormat.moment(incident.atNS)) \(incident.node): \(incident.cause) of \(incident.subject)"
-        + "\(RunStory.parenthetical(incident.diagnosedBy))\(actionNames.isEmpty ? "" : " — \(actionNames)")"
-        + ", \(incident.end)\(RunStory.parenthetical(incident.closedBy))"
-    }
+    lines += record.summary.incidents.prefix(4).map { "  ✚ \($0.sentence)" }
     lines += record.omissions.prefix(3).map { "  ? \($0)" }
     if !record.summary.replay.isEmpty { lines.append("  replay: \(record.summary.replay)") }
     // If lines are left out, the text says how many.
@@ -33,39 +27,6 @@ package struct RunText {
     }
     // A name that contains a line feed must not add lines.
     return lines.map { $0.sanitizedLine + "\n" }.joined()
-  }
-
-  /// A text timeline with one line per node and one character per time slice. A line of ↯ marks active faults.
-  private var lanes: [String] {
-    guard let trace = record.trace, trace.nodes <= 16 else { return [] }
-    let end = max(1, trace.end.nanoseconds)
-    let moments = (0...width).map { end / Int64(width) * Int64($0) }
-    let faults = zip(moments, moments.dropFirst()).map { from, until in
-      record.faultIntervals.contains { $0.from < until && ($0.until ?? end) >= from } ? "↯" : "·"
-    }
-    let all = Lanes(record).all.prefix(trace.nodes)
-    let lanes = all.enumerated().map { node, lane in
-      let cells = moments.dropFirst().map { moment in Self.letter(lane.role.last { $0.from <= moment }) }
-      let name = trace.processes[node]
-      return "  \(name)\(String(repeating: " ", count: max(1, 6 - name.count)))\(String(cells))"
-    }
-    let key =
-      trace.names.contains("role") || record.summary.group != nil && !record.isMesh
-      ? "L leader, f follower, c candidate, x down, = paused"
-      : "x down, = paused, d degraded, ! critical, r recovering"
-    let kinds = Set(all.flatMap(\.role).flatMap { $0.kind.split(separator: " ") })
-    let rare = ["learner", "spare", "revoked"].filter(kinds.contains).map { ", \(Self.letters[$0]!) \($0)" }
-    return ["", "        " + faults.joined() + "  faults"] + lanes
-      + ["        0 s … \(HumanFormat.moment(end)); \(key)\(rare.joined())"]
-  }
-
-  private static let letters: [Substring: Character] = [
-    "down": "x", "paused": "=", "leader": "L", "candidate": "c", "follower": "f", "degraded": "d", "critical": "!",
-    "recovering": "r", "learner": "l", "spare": "s", "revoked": "R",
-  ]
-
-  private static func letter(_ segment: Lanes.Segment?) -> Character {
-    (segment?.kind ?? "down").split(separator: " ").lazy.compactMap { letters[$0] }.first ?? "-"
   }
 
   /// Lines that describe the last messages delivered to the node that violated an invariant.

@@ -53,17 +53,11 @@ package struct SVGText {
     text += "<path class=\"head \(kind)\" d=\"M\(wing(1))L\(to.0) \(to.1)L\(wing(-1))\"/>\n"
   }
 
-  /// Draws a closed polygon. `hue` is a palette index, modulo 8.
-  package mutating func shape(_ kind: String, _ points: [(Double, Double)], hue: Int, title: String) {
-    path(kind, points, hue: hue, title: title, end: "Z")
-  }
-
-  package mutating func path(
-    _ kind: String, _ points: [(Double, Double)], hue: Int, title: String, end: Markup = ""
-  ) {
+  /// Draws a line through the points. `hue` is a palette index, modulo 8.
+  package mutating func path(_ kind: String, _ points: [(Double, Double)], hue: Int, title: String) {
     var line: Markup = ""
     for (index, point) in points.enumerated() { line += "\(index == 0 ? "M" : "L")\(point.0) \(point.1)" }
-    curve(kind, "\(line)\(end)", hue, title)
+    curve(kind, line, hue, title)
   }
 
   /// Draws a step curve through the given points.

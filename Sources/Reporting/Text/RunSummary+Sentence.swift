@@ -7,19 +7,27 @@ extension RunSummary {
   /// The run's outcome and its reason, such as `failed: election-safety violated at 12.437 s on n3: two leaders in
   /// term 5`. Callers prepend the scenario name or seed. Has no final period, and uses U+00A0 between numbers and
   /// units.
-  package var sentence: String {
-    guard let nondeterminismReason else { return outcome }
-    let warning = verdict == .nondeterminism ? "" : "; it may not be reproducible"
-    return "\(outcome)\(warning), because \(nondeterminismReason)"
+  package var sentence: String { [outcome.what, reason].compactMap(\.self).joined(separator: ": ") }
+
+  /// The rest of `sentence`, which says why; nil if there is no more to say.
+  package var reason: String? {
+    let why = outcome.why.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
+    guard let nondeterminismReason else { return why }
+    let warning = verdict == .nondeterminism ? why : (why.map { "\($0); " } ?? "") + "it may not be reproducible"
+    return "\(warning ?? ""), because \(nondeterminismReason)"
   }
 
-  private var outcome: String {
+  /// What happened, and why.
+  package var outcome: (what: String, why: String?) {
     switch verdict {
-    case .pass: passDescription + restartCount
+    case .pass where expectations.isEmpty: ("passed", "no invariant was violated")
+    case .pass where expectations.allSatisfy { $0.name == Finding.replay }:
+      ("passed", "the replay matched the recording")
+    case .pass: ("passed (\(HumanFormat.count(UInt64(expectations.count), "check")))" + restartCount, nil)
     case .violation: violationDescription
-    case .inconclusive: "is inconclusive: \(inconclusiveReason)"
-    case .nondeterminism: nondeterminismDescription
-    case .crashed, .outOfMemory, .hung: workerEnding ?? verdict.displayName
+    case .inconclusive: ("is inconclusive", inconclusiveReason)
+    case .nondeterminism: ("is not deterministic", "the same run produced a different digest" + digests)
+    case .crashed, .outOfMemory, .hung: (workerEnding ?? verdict.displayName, nil)
     }
   }
 
@@ -29,66 +37,79 @@ extension RunSummary {
     verdict == .pass && nondeterminismReason == nil && restarts.isEmpty ? nil : sentence
   }
 
-  /// A one-sentence summary, such as `leader-crash, seed 7, passed (6 checks).`
-  package var headline: String { "\(scenario), seed \(seed), \(sentence)." }
-
-  private var passDescription: String {
-    switch expectations.count {
-    case 1... where expectations.allSatisfy({ $0.name == Finding.replay }):
-      "passed: the replay matched the recording"
-    case 0: "passed: no invariant was violated"
-    default: "passed (\(HumanFormat.count(UInt64(expectations.count), "check")))"
-    }
-  }
+  private var digests: String { otherDigest.map { ", first \(digest), then \($0)" } ?? "" }
 
   private var restartCount: String {
     restarts.isEmpty ? "" : ", with automatic restarts of \(HumanFormat.count(UInt64(restarts.count), "node"))"
   }
 
-  private var violationDescription: String {
+  private var violationDescription: (String, String?) {
     if let violation = violations.first {
       let location = violation.node.map { " on \($0)" } ?? ""
-      return "failed: \(violation.invariant) violated at \(HumanFormat.moment(violation.atNS))\(location)"
-        + Self.clause(violation.detail)
-        + Self.more(violations.count - 1, isCut: violations.count >= FaultlineNode.Violation.maxRecorded)
+      let others = Self.more(violations.count - 1, isCut: violations.count >= FaultlineNode.Violation.maxRecorded)
+      return Self.parts(
+        "failed: \(violation.invariant) violated at \(HumanFormat.moment(violation.atNS))\(location)",
+        violation.detail, others)
     }
     guard let expectation = expectations.first(where: { $0.outcome == .violated }) else {
-      return "failed: no details of the violation were recorded"
+      return ("failed", "no details of the violation were recorded")
     }
-    let others = expectations.count { $0.outcome == .violated } - 1
-    if expectation.name == Finding.test { return "failed" + Self.clause(expectation.detail) + Self.more(others) }
+    let others = Self.more(expectations.count { $0.outcome == .violated } - 1)
     let property = expectation.name == "linearizable" ? "linearizability" : expectation.name
-    return "failed: \(property) violated" + Self.clause(expectation.detail) + Self.more(others)
+    return Self.parts(
+      expectation.name == Finding.test ? "failed" : "failed: \(property) violated", expectation.detail, others)
   }
 
   private var inconclusiveReason: String {
     if let cause = expectations.first(where: {
       [Finding.limit, Finding.service, Finding.client, Finding.liveness].contains($0.name)
     }) {
-      return cause.detail.hasSuffix(".") ? String(cause.detail.dropLast()) : cause.detail
+      return cause.detail
     }
     if let expectation = expectations.first(where: { $0.outcome == .inconclusive }) {
-      return "\(expectation.name) could not be checked"
-        + Self.clause(String(expectation.detail.trimmingPrefix("not checked: ")))
+      let detail = expectation.detail.trimmingPrefix("not checked: ")
+      return "\(expectation.name) could not be checked\(detail.isEmpty ? "" : ": \(detail)")"
     }
     if let fault = faults.first(where: \.wasIneffective) { return fault.inconclusiveReason }
     if operations.invoked > 0, operations.ok == 0 { return "no operation succeeded" }
     return "nothing was verified"
   }
 
-  private var nondeterminismDescription: String {
-    let what = "is not deterministic: the same run produced a different digest"
-    return otherDigest.map { "\(what), first \(digest), then \($0)" } ?? what
-  }
-
   private static func more(_ count: Int, isCut: Bool = false) -> String {
     count > 0 ? " (and \(isCut ? "at least " : "")\(HumanFormat.count(UInt64(count))) more)" : ""
   }
 
-  private static func clause(_ detail: String) -> String {
-    guard !detail.isEmpty else { return "" }
+  private static func parts(_ what: String, _ detail: String, _ others: String) -> (String, String?) {
     // The caller ends the sentence, so a period at the end of the detail is removed.
-    return ": " + (detail.hasSuffix(".") ? String(detail.dropLast()) : detail)
+    detail.isEmpty
+      ? (what + others, nil) : (what, (detail.hasSuffix(".") ? String(detail.dropLast()) : detail) + others)
+  }
+}
+
+extension RunSummary.Incident {
+  /// What happened and what the control loop did, such as `n1 stopped responding at 3 s, and n4 replaced it at 8.8 s.`
+  package var sentence: String {
+    let end = HumanFormat.moment(endNS ?? atNS)
+    if cause == "member_down", let successor, let onset = onsetNS.map(HumanFormat.moment), let replacedNS {
+      return
+        "\(subject) stopped responding at \(onset), and \(successor) replaced it at \(HumanFormat.moment(replacedNS))."
+    }
+    let evidence = [diagnosedBy, isTrue ? nil : "no fault explains it"].compactMap(\.self).joined(separator: "; ")
+    let steps = actions.map { action in
+      let target = action.subject == subject ? "" : " to \(action.subject)"
+      let outcome = action.isOpen ? " (unfinished)" : action.outcome == "done" ? "" : " (\(action.outcome))"
+      return "applied \(action.remediation.inWords)\(target)\(outcome)"
+    }
+    let endings = [
+      "closed": "saw it resolved at \(end)", "contained": "had contained it at \(end)",
+      "withdrawn": "withdrew the diagnosis at \(end)", "lost": "stopped at \(end)",
+    ]
+    let diagnosis = "\(node) diagnosed “\(cause.inWords)” for \(subject) at \(HumanFormat.moment(atNS))"
+    let ending = endings[self.end] ?? "had not resolved it when the run ended"
+    let clauses =
+      [diagnosis + (evidence.isEmpty ? "" : " (\(evidence))")] + steps.distinct
+      + [successor.map { "replaced it with \($0)" }, alerted.map { "alerted \($0)" }].compactMap(\.self)
+    return "\(clauses.joined(separator: ", ")), and \(ending)."
   }
 }
 

@@ -6,19 +6,23 @@ import FaultlinePrimitives
 /// fits terminals that are at least 40 columns wide. With fewer than 60 columns, each label is placed above its
 /// text. Commands and paths are never wrapped, so they can be copied.
 package enum SummaryText {
-  package static func text(_ summary: RunSummary, style: TerminalStyle, width: Int) -> String {
+  /// - Parameter advice: what to do next, as a label and a text each.
+  package static func text(
+    _ summary: RunSummary, showsMeasures: Bool = true, advice: [(String, String)] = [], style: TerminalStyle,
+    width: Int
+  ) -> String {
     var page = TerminalReport(style: style, width: width)
     page.verdict(summary)
     page.tests(of: [summary])
     page.expectations(summary)
     page.service(summary)
-    page.traffic(summary)
-    page.latencies(summary)
+    page.outcomes(summary)
+    if showsMeasures { page.measures(summary) }
     page.faults(summary)
     page.properties(summary.marks)
     page.incidents(summary)
     page.differences(in: [summary])
-    page.footer(summary)
+    page.footer(summary, advice)
     return page.terminal.text
   }
 }
@@ -60,12 +64,11 @@ package struct TerminalReport {
 
   mutating func verdict(_ summary: RunSummary) {
     terminal.gap()
-    item(
-      summary.verdict.mark, summary.scenario,
-      [
-        StyledText(" \(summary.sentence).", summary.verdict.textTone),
-        StyledText(" Seed\u{A0}\(summary.seed).", .faint),
-      ])
+    let seed = StyledText(" Seed\u{A0}\(summary.seed).", .faint)
+    let result = StyledText(
+      " \(summary.outcome.what)\(summary.reason == nil ? "." : ":")", summary.verdict.textTone)
+    item(summary.verdict.mark, summary.scenario, summary.reason == nil ? [result, seed] : [result])
+    if let reason = summary.reason { terminal.line([StyledText(reason + "."), seed], indent: 4) }
     if !summary.description.isEmpty { terminal.line([StyledText(summary.description, .faint)], indent: 4) }
   }
 
@@ -103,64 +106,26 @@ package struct TerminalReport {
       [StyledText("\(all.count - missing.count) of \(all.count) reached"), StyledText(rest, .warning)])
   }
 
-  mutating func traffic(_ summary: RunSummary) {
-    let operations = summary.operations
+  mutating func measures(_ summary: RunSummary) {
+    terminal.gap()
+    var time = "\(HumanFormat.duration(summary.virtualNS)) virtual in \(HumanFormat.duration(summary.wallNS))"
+    if let live = summary.live { time = "\(HumanFormat.duration(summary.virtualNS)) real, \(live)" }
+    labeled("time", [StyledText("\(time)\u{A0}· \(HumanFormat.count(summary.events, "event"))")])
     let messages = summary.messages
-    let open = operations.invoked &- operations.ok &- operations.fail &- operations.info
-    counts(
-      "operations", [(operations.invoked, "invoked"), (operations.ok, "ok")],
-      rare: [
-        (operations.fail, "failed"), (operations.info, "unknown"), (open <= operations.invoked ? open : 0, "open"),
-      ])
-    counts(
-      "messages", [(messages.sent, "sent"), (messages.delivered, "delivered")],
-      rare: [(messages.dropped, "dropped"), (messages.duplicated, "duplicated")])
-    snapshots(summary)
-    if let verification = summary.verification { labeled("verification", [StyledText(verification)]) }
-    for restart in summary.restarts { labeled("restarts", [StyledText(restart, .warning)]) }
-    for measure in summary.measures where measure.hasOneValue && !Self.shownElsewhere.contains(measure.name) {
-      // These are shown only if they are not zero.
-      let rare = [
-        "membership_changes", "membership_changes_open", "leadership_transfers", "lost_changes", "lost_writes",
-        "replacements", "refused_remediations", "time_without_redundancy", "majority_unavailability",
-      ]
-      if measure[.mean] == 0, rare.contains(measure.name) { continue }
+    let counts = [
+      (messages.sent, "sent"), (messages.delivered, "delivered"), (messages.dropped, "dropped"),
+      (messages.duplicated, "duplicated"),
+    ]
+    let parts = counts.filter { $0.0 > 0 }.map { "\(HumanFormat.count($0))\u{A0}\($1)" }
+    if !parts.isEmpty { labeled("messages", [StyledText(parts.joined(separator: "\u{A0}· "))]) }
+    let single = summary.measures.filter { $0.hasOneValue && !Self.shownElsewhere.contains($0.name) }
+    for measure in single where measure[.mean] != 0 {
       let precision = measure.precision.map { [StyledText(", \($0)", .faint)] } ?? []
       labeled(
         measure.name.inWords, [StyledText(HumanFormat.figure(measure[.mean], unit: measure.unit))] + precision)
     }
-  }
-
-  /// Writes a labeled line of counts, unless the first count is zero.
-  ///
-  /// - Parameter rare: counts that are shown only if they are not zero.
-  private mutating func counts(
-    _ label: String, _ counts: [(count: UInt64, what: String)], rare: [(count: UInt64, what: String)]
-  ) {
-    guard counts[0].count > 0 else { return }
-    let parts = (counts + rare.filter { $0.count > 0 }).map { "\(HumanFormat.count($0.count))\u{A0}\($0.what)" }
-    labeled(label, [StyledText(parts.joined(separator: "\u{A0}· "))])
-  }
-
-  /// Writes the snapshot statistics, if any snapshot was taken.
-  private mutating func snapshots(_ summary: RunSummary) {
-    func count(_ name: String) -> UInt64 {
-      summary.measures.first { $0.name == name }.map { UInt64(max(0, $0[.mean])) } ?? 0
-    }
-    guard count("snapshots_taken") > 0 else { return }
-    let bytes = count("snapshot_bytes")
-    let saved = count("snapshot_bytes_saved")
-    labeled(
-      "snapshots",
-      [
-        StyledText("\(HumanFormat.count(count("snapshots_taken")))\u{A0}taken "),
-        StyledText("· \(HumanFormat.count(count("snapshots_installed")))\u{A0}installed "),
-        StyledText(
-          "· \(HumanFormat.count(bytes))\u{A0}bytes, \(HumanFormat.share(saved, of: bytes + saved)) saved"),
-      ])
-  }
-
-  mutating func latencies(_ summary: RunSummary) {
+    let zeros = single.filter { $0[.mean] == 0 }.map(\.name.inWords)
+    if !zeros.isEmpty { labeled("zero", [StyledText(zeros.joined(separator: ", "), .faint)]) }
     let measures = summary.measures.filter { $0.count > 0 && !$0.hasOneValue }
     guard !measures.isEmpty else { return }
     terminal.gap()
@@ -206,28 +171,24 @@ package struct TerminalReport {
     for sentence in all.suffix(listed) { terminal.line([StyledText("- \(sentence)", .faint)], hanging: 4) }
   }
 
-  mutating func footer(_ summary: RunSummary) {
+  mutating func footer(_ summary: RunSummary, _ advice: [(label: String, text: String)]) {
     terminal.gap()
-    var cost = "\(HumanFormat.duration(summary.virtualNS)) virtual in \(HumanFormat.duration(summary.wallNS))"
-    if summary.wallNS > 0, summary.virtualNS > summary.wallNS {
-      cost += " (\(HumanFormat.rate(Double(summary.virtualNS) / Double(summary.wallNS)))×)"
-    }
-    if let live = summary.live { cost = "\(HumanFormat.duration(summary.virtualNS)) real, \(live)" }
+    if let verification = summary.verification { labeled("verification", [StyledText(verification)]) }
+    for restart in summary.restarts { labeled("restarts", [StyledText(restart, .warning)]) }
     if let ready = summary.readyNS {
       labeled("ready", [StyledText("at \(HumanFormat.moment(ready)); the scenario's times count from then")])
     }
-    labeled("time", [StyledText("\(cost)\u{A0}· \(HumanFormat.count(summary.events, "event"))")])
     labeled("digest", [StyledText(summary.digest, .faint)], copied: true)
     if let artifacts = summary.artifacts { labeled("files", [StyledText(artifacts, .accent)], copied: true) }
-    labeled("replay", [StyledText(summary.replay, .accent)], copied: true)
+    for (label, text) in [("replay", summary.replay)] + advice {
+      labeled(label, [StyledText(text, .accent)], copied: true)
+    }
   }
 
-  /// Measures omitted from the list of single values, mostly because other sections show them.
+  /// The measures that other lines show.
   private static let shownElsewhere: Set<String> = [
-    // Only tables of several runs show this one.
-    "bytes_sent",
-    "availability", "operations_ok", "operations_failed", "operations_unknown", "messages_sent", "snapshots_taken",
-    "snapshots_installed", "snapshot_bytes", "snapshot_bytes_saved", "automatic_restarts",
+    "availability", "operations_ok", "operations_failed", "operations_unknown", "messages_sent",
+    "automatic_restarts",
   ]
 
   // MARK: Tables
@@ -294,8 +255,7 @@ extension TerminalReport {
     let ended = summary.operations.ok + summary.operations.fail + summary.operations.info
     let share = HumanFormat.share(summary.operations.ok, of: ended)
     let tone: Tone = summary.operations.ok == ended ? .good : .plain
-    let label = narrow ? 4 : column
-    let room = terminal.width - label - TerminalText.columns(share) - 2
+    let room = terminal.width - column - TerminalText.columns(share) - 2
     guard !summary.service.isEmpty, summary.virtualNS > 0, room >= 8 else {
       labeled("availability", [StyledText(share, tone)])
       return
@@ -308,13 +268,26 @@ extension TerminalReport {
         + [StyledText("  "), StyledText(share, tone)])
     let faults = windows(summary, cells: cells)
     if let last = faults.lastIndex(where: { $0 != " " }) {
-      terminal.verbatim([StyledText(String(faults[...last]), .accent)], indent: label)
+      terminal.verbatim([StyledText(String(faults[...last]), .accent)], indent: column)
     }
     let end = HumanFormat.moment(summary.virtualNS)
     let start = "0\u{A0}s"
     let between = cells - TerminalText.columns(start) - TerminalText.columns(end)
-    guard between > 0 else { return }
-    terminal.verbatim([StyledText(start + TerminalText.spaces(between) + end, .faint)], indent: label)
+    if between > 0 {
+      terminal.verbatim([StyledText(start + TerminalText.spaces(between) + end, .faint)], indent: column)
+    }
+  }
+
+  mutating func outcomes(_ summary: RunSummary) {
+    let ended = summary.operations.ok + summary.operations.fail + summary.operations.info
+    guard ended > 0 else { return }
+    // An operation that waits for a failover still succeeds.
+    let outage = summary.measures.first { $0.name == "unavailability" && $0[.max] > 0 }
+    let wait = outage.map { " The longest gap between successes was \(HumanFormat.figure($0[.max], unit: "ns"))." }
+    let counts = "\(HumanFormat.count(summary.operations.ok)) of \(HumanFormat.count(ended, "operation"))"
+    let others = [(summary.operations.fail, "failed"), (summary.operations.info, "unknown")].filter { $0.0 > 0 }
+    let rest = others.map { ", \(HumanFormat.count($0)) \($1)" }.joined()
+    terminal.line([StyledText("\(counts) succeeded\(rest).\(wait ?? "")", .faint)], indent: column)
   }
 
   private func bars(_ slices: [ServiceSlice], cells: Int) -> [StyledText] {
@@ -361,42 +334,15 @@ extension TerminalReport {
     guard !summary.incidents.isEmpty else { return }
     terminal.gap()
     for incident in summary.incidents.prefix(Self.maxIncidents) {
-      let whose = incident.subject == incident.node ? "" : " of \(incident.subject)"
-      let what = "\(incident.cause.inWords)\(whose)"
-      var story = incident.actions.map { action in
-        action.remediation + (action.isOpen ? " in progress" : action.outcome == "done" ? "" : " \(action.outcome)")
-      }
-      if let reason = incident.alerted { story.append("alerted \(reason)") }
-      let length = HumanFormat.duration((incident.endNS ?? incident.atNS) - incident.atNS)
-      story.append(incident.isOpen ? incident.end : "\(incident.end) after \(length)")
       terminal.line(
-        [
-          StyledText("✚ ", incident.isTrue ? .plain : .warning),
-          StyledText("\(incident.node)\u{A0}at\u{A0}\(HumanFormat.duration(incident.atNS)) ", .faint),
-          StyledText(what, .strong), StyledText(incident.diagnosedBy.map { " (\($0))" } ?? ""),
-          StyledText(incident.isTrue ? " — " : ", which no fault explains — "),
-          StyledText(story.joined(separator: ", ")),
-        ], hanging: 4)
+        [StyledText("✚ ", incident.isTrue ? .plain : .warning), StyledText(incident.sentence)], hanging: 4)
     }
     let rest = summary.incidents.count - Self.maxIncidents
     if rest > 0 { terminal.line([StyledText("and \(rest) more, in summary.json", .faint)], indent: 4) }
-    // The alerts of the incidents above are already shown.
-    let shown = summary.incidents.prefix(Self.maxIncidents).contains { $0.alerted != nil }
-    for (what, notices) in [
-      ("refused", summary.group?.refusals ?? []), ("alert:", shown ? [] : summary.group?.alerts ?? []),
-    ] {
-      let first = notices.prefix(Self.maxIncidents / 3)
-      for notice in first {
-        terminal.line(
-          [
-            StyledText("! ", .warning),
-            StyledText("\(notice.node)\u{A0}at\u{A0}\(HumanFormat.duration(notice.atNS)) ", .faint),
-            StyledText("\(what) \(notice.name.inWords) of \(notice.subject)", .strong),
-            StyledText(" — \(notice.reason)"),
-          ], hanging: 4)
-      }
-      guard notices.count > first.count else { continue }
-      terminal.line([StyledText("and \(notices.count - first.count) more, in summary.json", .faint)], indent: 4)
+    for refusal in summary.group?.refusals.prefix(Self.maxIncidents / 3) ?? [] {
+      let request = "\(refusal.name.inWords) for \(refusal.subject) at \(HumanFormat.moment(refusal.atNS))"
+      terminal.line(
+        [StyledText("! ", .warning), StyledText("A safeguard refused \(request): \(refusal.reason).")], hanging: 4)
     }
   }
 }
@@ -406,8 +352,7 @@ extension TerminalReport {
 extension SummaryText {
   /// Formats the results of several runs for the terminal.
   ///
-  /// If all runs share a scenario, the text starts with each measure's range. It then lists up to `listed` runs
-  /// that did not pass, with their replay commands, and ends with the verdict counts. Failures come last because
+  /// The text lists up to `listed` runs that did not pass, with their replay commands, and ends with the verdict counts. Failures come last because
   /// logs are read from the end.
   ///
   /// - Parameter inconclusiveReasons: gaps in what the runs tested. Any entry makes the result inconclusive at best.
@@ -416,8 +361,6 @@ extension SummaryText {
   ) -> String {
     var page = TerminalReport(style: style, width: width)
     let scenarios = scenarios(summaries)
-    let hasTests = summaries.contains { !$0.tests.isEmpty }
-    if scenarios.count == 1, !hasTests { page.sweepMeasures(summaries, title: scenarios[0].name) }
     for scenario in scenarios { page.tests(of: scenario.runs) }
     let unexplained = summaries.filter { !$0.hasOnlyFailedTests }
     page.failures(unexplained, inconclusiveReasons, listed: listed)
@@ -541,38 +484,5 @@ extension TerminalReport {
   mutating func reproduction(of summary: RunSummary) {
     terminal.verbatim([StyledText(summary.replay, .accent)], indent: 4)
     if let artifacts = summary.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
-  }
-
-  /// Writes the minimum, median and maximum of each measure across runs. A measure with several observations per
-  /// run gets one row for its p50 and one for its p99.
-  mutating func sweepMeasures(_ summaries: [RunSummary], title: String) {
-    // A measure with one observation in some runs and several in others counts as a distribution.
-    let distributions = Set(summaries.lazy.flatMap(\.measures).filter { $0.count > 1 }.map(\.name))
-    let figures = summaries.flatMap(\.measures).filter { $0.count > 0 }.flatMap { measure in
-      let statistics: [Statistic] = distributions.contains(measure.name) ? [.p50, .p99] : [.mean]
-      return statistics.map { statistic in
-        let name = measure.name.inWords + (statistic == .mean ? "" : " \(statistic)")
-        return (name: name, value: measure[statistic], unit: measure.unit)
-      }
-    }.grouped(by: \.name)
-    guard !figures.isEmpty else { return }
-    terminal.gap()
-    let runs = HumanFormat.count(UInt64(summaries.count), "run")
-    terminal.line([StyledText(title, .strong), StyledText(" over \(runs):", .faint)])
-    let idle = figures.filter { $0.elements.allSatisfy { $0.value == 0 } }.map(\.key)
-    table(
-      rows: figures.filter { !idle.contains($0.key) }.map { name, found in
-        let sorted = found.map(\.value).sorted()
-        let shown = [sorted[0], sorted.percentile(50), sorted.percentile(100)]
-        return (name, shown.map { HumanFormat.figure($0, unit: found[0].unit) })
-      }, columns: ["min", "median", "max"], optionalColumns: [])
-    zeroMeasures(of: idle)
-  }
-
-  /// Writes a single line that lists the measures that were zero in every run, so that they do not each need a
-  /// table row.
-  package mutating func zeroMeasures(of names: [String]) {
-    guard !names.isEmpty else { return }
-    terminal.line([StyledText("Zero in every run: \(names.joined(separator: ", ")).", .faint)])
   }
 }

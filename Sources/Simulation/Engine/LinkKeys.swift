@@ -32,7 +32,7 @@ extension LinkChange {
       "The capacity of a link's send queue. Messages that do not fit are dropped. Requires `bandwidth`."
     )
     Key("setup", \.setup, .distribution, "The time to establish a stream connection.")
-      .page("reference/calls.md#connections")
+      .page("reference/world.md#connections")
     Key(
       "setup_timeout", \.setupTimeout, .positiveDuration,
       "The timeout for a connection attempt across a partition. Requires `setup` or `setup_failure`."
@@ -41,7 +41,7 @@ extension LinkChange {
     Key(
       "reconnect", \.reconnect, Backoff.reconnectKeys.format,
       "The backoff after failed connection attempts. Requires `setup` or `setup_failure`."
-    ).page("reference/calls.md#connections").listing(Backoff.reconnectKeys)
+    ).page("reference/world.md#connections").listing(Backoff.reconnectKeys)
   }
 }
 

@@ -94,8 +94,7 @@ package struct RunSummary: Hashable, Sendable {
     package var subject: String
     /// Whether an injected fault explains the diagnosis.
     package var isTrue: Bool
-    /// The measurement that led to the diagnosis, such as `loss 18.8 %, above 10.0 %`. Nil if there was no
-    /// measurement, or if the summary was written by an earlier version of Faultline.
+    /// The measurement that led to the diagnosis, such as `loss 18.8 %, above 10.0 %`. Nil if there was none.
     package var diagnosedBy: String?
     package var actions: [Action] = []
     /// The final state of the incident: `closed`, `contained`, `withdrawn`, `lost` or `open`.
@@ -106,6 +105,11 @@ package struct RunSummary: Hashable, Sendable {
     package var closedBy: String?
     /// When and why the incident was escalated to an operator (`after 30.0 s, because …`); nil if it was not.
     package var alerted: String?
+    /// The start of the last fault that hit the subject before the diagnosis; nil if none did.
+    package var onsetNS: Int64?
+    /// The node that has replaced the subject as a voter, and the time of that; nil if none has.
+    package var successor: String?
+    package var replacedNS: Int64?
 
     private enum CodingKeys: String, CodingKey {
       case node
@@ -116,7 +120,9 @@ package struct RunSummary: Hashable, Sendable {
       case actions, end
       case endNS = "end_ns"
       case closedBy = "end_by"
-      case alerted = "alerted"
+      case onsetNS = "onset_ns"
+      case replacedNS = "replaced_ns"
+      case alerted, successor
     }
 
     package init(node: String, atNS: Int64, cause: String, subject: String, isTrue: Bool) {

@@ -123,7 +123,7 @@ extension Scenario {
       "heal", \.heals, .word,
       "Which nodes recover from faults. With `all`, every node recovers when its faults end. With `core`, "
         + "at least a majority recovers at `heal_at`, and the other nodes stay in their failed state."
-    ).page("reference/checkers.md#liveness")
+    ).page("reference/liveness.md#healing-only-a-majority")
     Key(
       "on_violation", \.onViolation, .word,
       "Whether the run stops at the first violated invariant, or continues so that all expectations are checked.")
@@ -135,7 +135,7 @@ extension Scenario {
       "schedule", \.schedule, { .schedule($0?.duration ?? Units.maxDuration) },
       "How events are scheduled: `earliest` runs them in time order; `pct` adds random "
         + "delays that help to find rare bugs."
-    ).page("reference/search.md#schedules")
+    ).page("reference/determinism.md#schedules")
   }
 }
 
@@ -171,7 +171,7 @@ extension Scenario.Cluster {
     Key(
       "roles", ScenarioSchema.roles,
       "Named groups of real nodes that share settings: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
-    ).page("how-to/clusters.md#roles")
+    ).page("how-to/servers.md#roles")
     program
     Scenario.programs.filter { !$0.replacesName }.map { $0.key(placeholderNodes) }
     Key(
@@ -201,7 +201,7 @@ extension Scenario.Cluster {
           [["enum": .words(names), "default": .text(defaultName)]] + others.map { $0.key(placeholderNodes).schema })
       ],
       "The program that runs on each node: the name of a built-in program, or your own command."
-    ).otherwise("`\(defaultName)`").page("how-to/your-own-programs.md")
+    ).otherwise("`\(defaultName)`").page("how-to/your-own-nodes.md#a-node-in-any-language")
     return others.reduce(key) { $1.listed(in: $0, placeholderNodes) }
   }
 

@@ -102,7 +102,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "retry", \.calls, { CallPolicy.keys(within: $0?.timeout ?? .seconds(1)).format },
         "How clients of `raft-kv` retry operations."
-      ).page("reference/calls.md#retries").listing(CallPolicy.keys(within: .seconds(1)))
+      ).page("reference/workloads.md#retries").listing(CallPolicy.keys(within: .seconds(1)))
       Key(
         "start", \.start, .moment,
         "The time at which clients start to send operations, counted from the start of the run.")

@@ -45,11 +45,3 @@ extension Scenario {
     for (index, fault) in faults.enumerated() { faults[index].name = hosts.defaultName(of: fault) }
   }
 }
-
-extension [String] {
-  /// The node names as an English list, such as `n1, n2 and n3`.
-  package var listed: String {
-    guard count > 1, let last else { return first ?? "no node" }
-    return dropLast().joined(separator: ", ") + " and " + last
-  }
-}

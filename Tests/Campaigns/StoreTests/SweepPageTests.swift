@@ -44,7 +44,7 @@ struct SweepPageTests {
     return !drawings.isEmpty && drawings.allSatisfy { XMLParser(data: Data($0.utf8)).parse() }
   }
 
-  @Test("The sweep report shows failures, maps of the grid and a curve per varying measure")
+  @Test("The sweep report shows failures, and charts of each varying measure")
   func sweepPage() throws {
     let plan = Sets.plan("grid", points: ["a=1, b=[x, y]", "a=1, b=[z]", "a=2, b=[x, y]", "a=2, b=[z]"])
     try Sets.within { directory in
@@ -59,12 +59,13 @@ struct SweepPageTests {
       #expect(page.contains("grid failed in 16 of 160"))
       #expect(page.contains("failed: recovers violated: &lt;late&gt; &amp; slow") && !page.contains("<late>"))
       #expect(page.contains("./faultline run grid.yaml --set &#39;a=1, b=[x, y]&#39; --seed 10"))
-      #expect(page.contains("<th>[x, y]</th><th>[z]</th>"), "a value with a comma is one value")
-      #expect(page.components(separatedBy: "class=\"cell\"").count == 9, "two maps of four")
-      #expect(page.contains("--share:0%") && page.contains("--share:100%"))
+      #expect(
+        page.contains(">b=[x, y]</text>") && page.contains(">b=[z]</text>"), "a value with a comma is one value")
+      #expect(page.contains(">client latency (ms)</text>") && page.contains(">20</text>"), "ticks are round")
+      #expect(page.contains("<a download=\"client-latency-ms.svg\""))
       #expect(page.contains("These measures were the same in every run: leader changes 2."))
       #expect(
-        page.components(separatedBy: "class=\"curve\"").count == 7, "one for each point, and two over the setting")
+        page.components(separatedBy: "class=\"series\"").count == 9, "one for each point, and two in each curve")
       #expect(!page.contains("<script"), "nothing moves")
       #expect(Self.hasValidCharts(page))
     }

@@ -121,7 +121,7 @@ struct ExternalTests {
 
   @Test("The first example node in the documentation runs with the scenario that `init` writes")
   func documentation() throws {
-    let page = try String(contentsOfFile: "\(Tool.root)/docs/how-to/your-own-programs.md", encoding: .utf8)
+    let page = try String(contentsOfFile: "\(Tool.root)/docs/how-to/your-own-nodes.md", encoding: .utf8)
     let node = page.components(separatedBy: "```python\n")[1].components(separatedBy: "```")[0]
     let commands = page.split(separator: "\n").filter {
       $0.hasPrefix("    ./faultline ") && $0.contains("echo.yaml")

@@ -245,9 +245,8 @@ struct HuntTests {
   func harmfulAction() throws {
     let workspace = try Workspace(
       "nodes: 1, server: {command: sleep 999}", "settle: {skip: service-recovers}",
-      "faults: [{at: 100ms, for: 100ms, pause: n1}, {at: 500ms, run: {nodes: n1, command: touch broken}}]",
-      "expect: [eventually: {command: test ! -e broken, within: 100ms}]")
-    let result = try workspace.faultline("run", "run.yaml")
+      "faults: [{at: 100ms, for: 100ms, pause: n1}, {at: 500ms, run: {nodes: n1, command: touch broken}}]")
+    let result = try workspace.run("expect=[eventually: {command: test ! -e broken, within: 100ms}]")
     #expect(result.status == 1, "\(result.text)")
   }
 }

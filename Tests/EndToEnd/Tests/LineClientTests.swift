@@ -43,7 +43,8 @@ struct LineClientTests {
   func staysAlive() throws {
     let run = try Self.run(
       #"store.get("seen") or print("first operation"); store["seen"] = True"#, "expect=[safety]")
-    #expect(run.result.status == 0 && run.result.text.contains("52 invoked · 52 ok"), "\(run.result.text)")
+    #expect(
+      run.result.status == 0 && run.result.text.contains("52 of 52 operations succeeded"), "\(run.result.text)")
     #expect(run.files["output.log"]?.ranges(of: "first operation").count == 1)
   }
 

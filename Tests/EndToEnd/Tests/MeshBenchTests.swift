@@ -252,7 +252,7 @@ struct MeshBenchTests {
       #expect(
         files["runs.csv"]?.hasPrefix("scenario,settings,cluster.mesh.healing.policy,network.loss,seed,") == true)
       #expect(files["runs.csv"]?.contains(",guarded,5%,2,pass,") == true)
-      #expect(files["report.html"]?.contains("availability over network.loss") == true)
+      #expect(files["report.html"]?.contains("availability (%) over network.loss") == true)
     }
   }
 }

@@ -42,7 +42,7 @@ struct ReadmeTests {
 
   /// Hides wall time, which depends on the machine.
   private static func masked(_ line: String) -> String {
-    line.trimmingCharacters(in: .whitespaces).replacing(/virtual in .* \(.*×\)/, with: "virtual in …")
+    line.trimmingCharacters(in: .whitespaces).replacing(/virtual in .* ·/, with: "virtual in …")
   }
 
   /// Whether the lines match in this order, with other lines in between only at an ellipsis.

@@ -59,7 +59,6 @@ struct ReportTests {
       let text = try Tool.run("report", run, "--text")
       #expect(text.status == 0 && text.lines.count <= 40)
       #expect(text.output.hasPrefix("leader-crash passed (6"))
-      #expect(text.output.contains("xxx"), "n3 is down for a while")
       for arguments in [["lanes"], ["spacetime"], ["spacetime", "--from", "5.9s", "--until", "6.1s"]] {
         let result = try Tool.run(["report", run, "--svg"] + arguments)
         #expect(result.status == 0)
@@ -215,7 +214,7 @@ struct ReportTests {
       #expect(positions.compactMap(\.self) == positions.compactMap(\.self).sorted())
       #expect(page.contains("Active faults: “crash n3” since 6\u{A0}s until 11\u{A0}s"))
       let text = try Tool.run("report", run, "--text").output
-      #expect(text.contains("leader_changes violated: 2, expected at most 0") && text.contains("“crash n3”"))
+      #expect(text.contains("leader_changes violated: 2, expected at most 0") && text.contains("n3 is down"))
     }
   }
 
@@ -230,7 +229,7 @@ struct ReportTests {
       }
       #expect(try Tool.run("report", "\(directory)/slow").errors == "\(directory)/slow/report.html\n")
       let sweep = try String(contentsOfFile: "\(directory)/slow/report.html", encoding: .utf8)
-      #expect(sweep.contains("leader-crash") && sweep.contains("client latency.p99"))
+      #expect(sweep.contains("leader-crash") && sweep.contains("client latency, p99 (ms)"))
       #expect(try Tool.run("report", "\(directory)/slow", "--text").status == 64)
 
       let page = "\(directory)/page.html"

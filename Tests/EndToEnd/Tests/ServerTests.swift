@@ -234,9 +234,11 @@ struct ServerTests {
   @Test(
     "A command's exit code and output determine the operation's outcome", .slow,
     arguments: [
-      ("command: 'true'", "4 ok"), ("command: 'false'", "5 unknown"), ("command: sleep 2", "5 unknown"),
+      ("command: 'true'", "4 of 4 operations"), ("command: 'false'", "5 unknown"),
+      ("command: sleep 2", "5 unknown"),
       ("command: echo busy, ok: ^OK$", "5 unknown"), ("command: echo refused >&2, fail: refused", "5 failed"),
-      ("command: echo no key; exit 1, absent: no key", "4 ok"), ("command: echo v=7, ok: 'v=(.*)'", "read k0 = 7"),
+      ("command: echo no key; exit 1, absent: no key", "4 of 4 operations"),
+      ("command: echo v=7, ok: 'v=(.*)'", "read k0 = 7"),
       ("command: echo v=7", "expected an integer or nothing"),
     ])
   func outcomes(command: String, expected: String) throws {

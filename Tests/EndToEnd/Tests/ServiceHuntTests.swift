@@ -64,6 +64,7 @@ struct ServiceHuntTests {
     let rest = try hunt(workspace, runs: 99, "--stages", "survey", "--out", "fixed")
     #expect(rest.status == 0 && !rest.text.contains("have not run"), "\(rest.text)")
     #expect(rest.text.ranges(of: "long outage").count == 1 && rest.text.contains("lost response: blpop jobs"))
+    #expect(rest.text.contains("silence after: blpop jobs"))
     #expect(try workspace.faultline("compare", "fixed", "fixed", "--threshold", "errors=+0").status == 0)
 
     let changed = Self.worker.replacing("\"$1\" != gives-up", with: "-z \"$1\"")

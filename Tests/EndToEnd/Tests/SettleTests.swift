@@ -160,7 +160,7 @@ struct SettleTests {
       Self.cluster(client: "{builtin: redis}"), "workload: {type: register, clients: 1, think: 2ms}",
       "faults: [{at: 200ms, for: 10ms, crash: n1}]", "settle: {within: 6s}")
     let healthy = try workspace.run("duration=400ms")
-    #expect(healthy.status == 0 && healthy.text.contains(/operations \d{3} invoked/), "\(healthy.text)")
+    #expect(healthy.status == 0 && healthy.text.contains(/of \d{3} operations succeeded/), "\(healthy.text)")
     let late = "cluster.server.command=test -e started && (sleep 3; redis-cli client pause 99999) & touch started; "
     expect(try workspace.run("duration=400ms", late + Self.redis), exits: 1, saying: "service-recovers")
   }

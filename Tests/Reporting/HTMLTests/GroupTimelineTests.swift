@@ -7,7 +7,8 @@ struct GroupTimelineTests {
   private static let summary = """
     {"scenario":"s","seed":1,"version":"1","verdict":"pass","digest":"d","virtual_ns":100000,
      "incidents":[{"node":"n1","at_ns":10000,"cause":"member_down","subject":"n2","true":true,"end":"closed",
-       "end_ns":60000,"actions":[{"at_ns":30000,"remediation":"replace","subject":"n2","outcome":"done"}]}],
+       "end_ns":60000,"onset_ns":0,"successor":"n3","replaced_ns":50000,
+       "actions":[{"at_ns":30000,"remediation":"replace","subject":"n2","outcome":"done"}]}],
      "group":{"size":2,"leaders":[{"at_ns":0,"node":"n1"}],"memberships":[
        {"at_ns":0,"voters":["n1","n2"],"outgoing":[],"learners":[]},
        {"at_ns":40000,"voters":["n1","n2"],"outgoing":[],"learners":["n3"]},
@@ -27,7 +28,7 @@ struct GroupTimelineTests {
   func replacement() throws {
     let titles = try titles(Self.summary)
     #expect(titles.contains(["n1: leader", "n2: voter", "n2: removed", "n3: spare", "n3: learner", "n3: voter"]))
-    #expect(titles.contains { $0.hasPrefix("n2: member down → replaced by n3;") })
+    #expect(titles.contains { $0.hasPrefix("n2 stopped responding at 0\u{A0}s, and n3 replaced it") })
     #expect(titles.contains(["refused to remove: &lt;too few&gt;", "alert: no spare", "replace n2: done"]))
   }
 

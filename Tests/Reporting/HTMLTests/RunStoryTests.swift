@@ -63,15 +63,16 @@ struct RunStoryTests {
       {"from_ns":10000000000,"until_ns":12000000000,"branch":0,"hosts":["n1"],"what":"pause n1"},
       {"from_ns":11000000000,"until_ns":17000000000,"branch":0,"hosts":["n1"],"what":"pause n1"}]}]}
       """
-    let (story, _) = try Self.story([Self.incident("link_loss", at: 15, end: 16)], ledger: ledger)
+    let incidents = [Self.incident("link_loss", at: 15, end: 16), Self.incident("link_loss", at: 18, end: 19)]
+    let (story, _) = try Self.story(incidents, ledger: ledger)
     #expect(
       story.explanations.last?.replacing("\u{A0}", with: " ")
         == "Active faults: “pause n1” since 10 s until 17 s; “pause n2” since 8 s until 16 s.")
   }
 
-  @Test("Closing a `node_down` incident while the fault lasts does not count as too early")
-  func dead() throws {
-    let (story, _) = try Self.story([Self.incident("node_down", at: 15, end: 20)])
+  @Test("A repair that lasts was not too early, even if its fault lasts too")
+  func repaired() throws {
+    let (story, _) = try Self.story([Self.incident("member_down", at: 15, end: 20)])
     #expect(!story.keyEvents.contains { $0.text.contains("is still active") })
     #expect(story.moment == 40_000_000_000, "when the last fault ended")
   }

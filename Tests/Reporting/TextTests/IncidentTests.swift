@@ -21,17 +21,23 @@ struct IncidentTests {
     return SummaryText.text(summary, style: .plain, width: 200)
   }
 
-  @Test("Each incident is one line with its node, time, cause, actions and end")
-  func line() {
-    let shown = text([Self.incident(1), Self.incident(2, isTrue: false, end: "open")])
-      .replacing("\u{A0}", with: " ")
+  @Test("An incident is one sentence with its diagnosis, its actions and its end")
+  func sentence() {
+    let sentences = [Self.incident(1), Self.incident(3, isTrue: false, end: "open")].map(\.sentence)
+    let actions = "applied reroute (failed), applied reroute (unfinished)"
     #expect(
-      shown.contains(
-        "✚ n1 at 5.00 s link loss of n2 (loss 18.8 %, above 10.0 %) — reroute failed, reroute in progress, closed after 4.50 s"
-      ))
-    #expect(
-      shown.contains(
-        "✚ n2 at 5.00 s link loss, which no fault explains — reroute failed, reroute in progress, open"))
+      sentences.map { $0.replacing("\u{A0}", with: " ") } == [
+        "n1 diagnosed “link loss” for n2 at 5 s (loss 18.8 %, above 10.0 %), \(actions), and saw it resolved at 9.5 s.",
+        "n3 diagnosed “link loss” for n2 at 5 s (no fault explains it), \(actions), and had not resolved it when the run ended.",
+      ])
+  }
+
+  @Test("The sentence about a replaced member names the time of the fault, and the successor")
+  func replacement() {
+    var incident = Self.incident(1)
+    (incident.cause, incident.onsetNS, incident.successor) = ("member_down", 3_000_000_000, "n4")
+    incident.replacedNS = 8_800_000_000
+    #expect(text([incident]).contains("✚ n2 stopped responding at 3 s, and n4 replaced it at 8.8 s."))
   }
 
   @Test("The first twelve incidents are shown, and the others are counted")

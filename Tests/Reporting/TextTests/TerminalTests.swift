@@ -64,37 +64,45 @@ struct TerminalTests {
   @Test("The text summary of a run that passed is laid out for 80 columns")
   func passed() {
     #expect(
-      SummaryText.text(Fixture.summary(), style: .plain, width: 80) == """
+      SummaryText.text(
+        Fixture.summary(), showsMeasures: false, advice: [("next", "more")], style: .plain, width: 80)
+          == """
 
-          ✓ leader-crash passed (3 checks). Seed 7.
-            The leader loses power for two seconds; the others elect a new one.
+            ✓ leader-crash passed (3 checks). Seed 7.
+              The leader loses power for two seconds; the others elect a new one.
 
-          ✓ safety                    no invariant was violated in 241,120 events
-          ✓ recovers within 2s        1.24 s after the last heal
-          ✓ leader_changes at most 3  2
+            ✓ safety                    no invariant was violated in 241,120 events
+            ✓ recovers within 2s        1.24 s after the last heal
+            ✓ leader_changes at most 3  2
 
-          availability    █████████████▅▁▆████████████▇▇████████████████████████  98.5 %
-                                       ╰──╯           ╰╯     ╰╯
-                          0 s                                               40 s
-          operations      8,012 invoked · 7,890 ok · 22 failed · 100 unknown
-          messages        120,331 sent · 119,870 delivered · 461 dropped
-          leader changes  2
-          elections       3
-          recovery time   1.24 s
+            availability    █████████████▅▁▆████████████▇▇████████████████████████  98.5 %
+                                         ╰──╯           ╰╯     ╰╯
+                            0 s                                               40 s
+                            7,890 of 8,012 operations succeeded, 22 failed, 100 unknown.
 
-                                p50      p90      p95      p99     max
-          client latency    4.21 ms  6.13 ms  7.04 ms  31.2 ms  1.20 s
-          election time      210 ms   272 ms   272 ms   272 ms  272 ms
+            ↯ crash leader at 10s — 1 process crashed, 3 unsynced records lost
+            ↯ pause random every 3s..6s 2× — 2 processes paused, 1,204 inputs delayed
 
-          ↯ crash leader at 10s — 1 process crashed, 3 unsynced records lost
-          ↯ pause random every 3s..6s 2× — 2 processes paused, 1,204 inputs delayed
+            digest          0123456789abcdef0123456789abcdef
+            files           results/runs/leader-crash/7-01234567
+            replay          faultline run scenarios/raft/leader-crash.yaml --seed 7
+            next            more
 
-          time            40.0 s virtual in 420 ms (95×) · 241,120 events
-          digest          0123456789abcdef0123456789abcdef
-          files           results/runs/leader-crash/7-01234567
-          replay          faultline run scenarios/raft/leader-crash.yaml --seed 7
+          """)
+  }
 
-        """)
+  @Test("Other measures come on request")
+  func measures() {
+    let page = SummaryText.text(Fixture.summary(), showsMeasures: true, style: .plain, width: 80)
+    #expect(page.contains("  messages        120,331 sent · 119,870 delivered · 461 dropped\n"))
+    #expect(page.contains("  client latency    4.21 ms  6.13 ms  7.04 ms  31.2 ms  1.20 s\n"))
+  }
+
+  @Test("A failure says what happened, and on the next line why")
+  func failure() {
+    let lines = SummaryText.text(Fixture.violation(), style: .plain, width: 120).split(separator: "\n")
+    #expect(lines[0] == "  ✗ leader-crash failed: election-safety violated at 12.437 s on n3:")
+    #expect(lines[1].hasPrefix("    n1 and n3 both lead term 5"))
   }
 
   @Test("The first sentence states the verdict and its reason")
@@ -157,7 +165,6 @@ struct TerminalTests {
     #expect(page.contains("    faultline run scenarios/raft/leader-crash.yaml --seed 77\n"))
     #expect(!page.contains("seed 137"))
     #expect(page.contains("… and 3 more."))
-    #expect(page.contains("leader changes            0        1        3"))
   }
 
   /// Returns one run summary per verdict, each from a different file with the same scenario.

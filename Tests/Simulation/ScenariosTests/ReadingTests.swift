@@ -435,7 +435,7 @@ struct SchemaTests {
       ("reference/scenarios.md", "<!-- measures -->\n| measure |"),
       ("how-to/hunt.md", "<!-- keys of hunt -->\n| key |"),
       ("reference/verdicts.md", "<!-- keys of settle -->\n| key |"),
-      ("reference/search.md", "<!-- rare events -->\n| event |"),
+      ("reference/determinism.md", "<!-- rare events -->\n| event |"),
       ("reference/telemetry.md", "<!-- spans -->\n| span |"),
       ("how-to/crashes.md", "<!-- keys of when -->\n| key |"),
     ])

@@ -40,7 +40,7 @@ struct DocumentTests {
   @Test(
     "All Swift code in the tutorials is part of a test or an example",
     arguments: [
-      ("how-to/your-own-nodes", 4), ("how-to/replication", 3), ("reference/workloads", 1), ("how-to/policies", 1),
+      ("how-to/your-own-nodes", 4), ("reference/crdt", 3), ("reference/workloads", 1), ("how-to/policies", 1),
       ("how-to/raft-variants", 3),
     ])
   func swiftCode(name: String, least: Int) throws {

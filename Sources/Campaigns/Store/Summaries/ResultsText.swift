@@ -115,7 +115,8 @@ extension TerminalReport {
         return (figure.label, mean + percentiles + [number(figure[.max].value)])
       }, columns: ["mean", "± 95 %", "p50", "95 %", "p90", "95 %", "p99", "95 %", "max"],
       optionalColumns: [5, 4, 7, 3, 8])
-    zeroMeasures(of: idle.map(\.label))
+    guard !idle.isEmpty else { return }
+    terminal.line([StyledText("Zero in every run: \(idle.map(\.label).joined(separator: ", ")).", .faint)])
   }
 
   // MARK: Estimates

@@ -3,8 +3,8 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineText
 
-/// A static HTML report of a sweep: its distinct failures, heat maps of the grid, and the distribution of each
-/// measure over the seeds. The output is deterministic.
+/// A static HTML report of a sweep: its distinct failures, its expectations, and charts of its measures.
+/// The output is deterministic.
 package struct SweepPage {
   private let summary: SweepSummary
   private let distributions: [SweepSummary.Distribution]
@@ -47,27 +47,20 @@ package struct SweepPage {
 
   private func groups(_ html: inout Markup) {
     guard !summary.groups.isEmpty else { return }
-    let most = Double(summary.groups.map(\.seeds).max() ?? 1)
     html.element("section id=\"groups\"") { html in
       html.element("h2", "Distinct failures")
       html.note("Seeds that failed in the same way are grouped. Each row describes the first seed of its group.")
       html.table(
-        headers: ["seeds", "", "", "first occurrence"], numbers: [0],
+        headers: ["seeds", "", "first occurrence"], numbers: [0],
         rows: summary.groups.map { group in
           let pointName = [group.scenario, group.settings].filter { !$0.isEmpty }.joined(separator: ", ")
           return [
-            .text("\(group.seeds)"), .drawing(Self.bar(Double(group.seeds) / most)),
+            .text("\(group.seeds)"),
             .lines([pointName, group.fingerprint]),
             .command("Seed \(group.seed) \(group.sentence).", command: group.replay),
           ]
         })
     }
-  }
-
-  private static func bar(_ share: Double) -> Markup {
-    var svg = SVGText(width: 80, height: 10, title: "", style: "")
-    svg.rect("range-half", x: 0, y: 1, width: share * 80, height: 8, title: "")
-    return svg.finished
   }
 
   // MARK: A scenario
@@ -79,29 +72,37 @@ package struct SweepPage {
     let runs = HumanFormat.count(UInt64(points.reduce(0) { $0 + $1.runs }), "run")
     let result = failing == 0 ? "\(runs), none failed" : "\(HumanFormat.count(UInt64(failing))) of \(runs) failed"
     html += "<section><details\(isOpen ? " open" : "")><summary>\(name): \(result)</summary>\n"
-    if points.count > 1 { GridMaps(points).write(into: &html) }
-    charts(distributions, points: points.count, &html)
-    expectations(points, &html)
+    charts(SweepCharts(points: points, distributions: distributions), &html)
     html += "</details></section>\n"
   }
 
-  private func charts(_ distributions: [SweepSummary.Distribution], points: Int, _ html: inout Markup) {
-    let drawn = distributions.grouped(by: \.name).map(\.elements)
-    let flat = drawn.filter { all in Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count == 1 }
-    html.element("h3", "Distribution of measures across seeds")
-    html.note(
-      "Fraction of seeds at or below each value, with a 95 % Dvoretzky–Kiefer–Wolfowitz band. A tick marks the median."
-        + (points > CumulativeDrawing.maxCurves
-          ? " The first \(CumulativeDrawing.maxCurves) of \(points) points are shown." : ""))
-    if points > 1 { html.legend(of: distributions.map(\.settings).distinct) }
-    html += "<div class=\"charts\">\n"
-    for all in drawn where Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count > 1 {
-      html += CumulativeDrawing(all).svg
+  /// Puts first what the scenario expects.
+  private func charts(_ charts: SweepCharts, _ html: inout Markup) {
+    let statistics = charts.distributions.grouped(by: \.name)
+    let constant = statistics.filter { Set($0.elements.flatMap(\.values)).count == 1 }
+    let varying = statistics.map(\.key).filter { name in !constant.contains { $0.key == name } }
+    let checks = Set(charts.points.flatMap(\.expectations).map(\.name))
+    let expected = varying.filter { checks.contains(String($0.prefix { $0 != "." })) }
+    let first = expected.isEmpty ? Array(varying.prefix(1)) : expected
+    let failures = charts.curves("failed runs", unit: "%") { point in
+      Estimate(
+        value: point.failing.value * 100, low: point.failing.low.map { $0 * 100 },
+        high: point.failing.high.map { $0 * 100 })
     }
-    html += "</div>\n"
-    if !flat.isEmpty {
-      let same = flat.map { "\($0[0].name.inWords) \(HumanFormat.figure($0[0].values[0], unit: $0[0].unit))" }
-      html.note("These measures were the same in every run: \(same.joined(separator: ", ")).")
+    func write(_ all: [Chart], _ html: inout Markup) {
+      html.element("div class=\"charts\"") { html in for chart in all { html += chart.figure } }
+    }
+    let hasFailed = charts.points.contains { $0.verdicts.failing > 0 }
+    write([hasFailed ? failures : nil].compactMap(\.self) + first.flatMap(charts.charts), &html)
+    html.note(
+      "Curves over a setting show the mean over the seeds. Bands are 95 % confidence intervals. A chart has at most "
+        + "\(Chart.maxSeries) series.")
+    expectations(charts.points, &html)
+    html.element("details") { html in
+      html.element("summary", "Other measures")
+      write(varying.filter { !first.contains($0) }.flatMap(charts.charts), &html)
+      let same = constant.map { "\($0.inWords) \(HumanFormat.figure($1[0].values[0], unit: $1[0].unit))" }
+      if !same.isEmpty { html.note("These measures were the same in every run: \(same.joined(separator: ", ")).") }
     }
   }
 

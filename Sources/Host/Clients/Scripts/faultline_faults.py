@@ -1,6 +1,6 @@
 """Lets tests start and stop faults, and is the pytest plugin that reports their results.
 
-See docs/how-to/fault-tests.md. PYTEST_DONT_REWRITE saves time in every run.
+See docs/how-to/tests.md. PYTEST_DONT_REWRITE saves time in every run.
 """
 
 import json

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts and stops faults from a test in any language. See docs/how-to/fault-tests.md.
+# Starts and stops faults from a test in any language. See docs/how-to/tests.md.
 usage() {
   cat >&2 <<'END'
 usage: faults start FAULT            start a fault, such as '{crash: db}', and print its ID

@@ -67,7 +67,7 @@ extension MaelstromSettings: ProcessSettings {
       Key(
         "isolated", \.isIsolated, .flag,
         "Whether each node gets its own file system, user and network, provided that the host supports isolation."
-      ).page("how-to/your-own-programs.md#isolation")
+      ).page("how-to/your-own-nodes.md#isolation")
       Key(
         "mounts", \.mounts, .mounts, "Additional host files and directories that isolated nodes can read."
       )

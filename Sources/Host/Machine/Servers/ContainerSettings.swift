@@ -21,7 +21,7 @@ struct ContainerSettings: Hashable, Sendable {
       "image", \Self.source, .image,
       "The container image to run: an image reference, or the path to an OCI layout, "
         + "a `docker save` archive or a root file system."
-    ).page("how-to/images.md")
+    ).page("how-to/compose.md#container-images")
     Key(
       "entrypoint", \Self.entrypoint, .list("a program and its arguments"),
       "The container's entry point, which receives `command` as its arguments."
@@ -34,7 +34,7 @@ struct ContainerSettings: Hashable, Sendable {
     Key(
       "volumes", \Self.volumes, .volumes,
       "Additional volumes to mount, such as `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
-    ).written { !$0.volumes.isEmpty }.otherwise("none").page("how-to/images.md#files")
+    ).written { !$0.volumes.isEmpty }.otherwise("none").page("how-to/compose.md#volumes")
     Key("tmpfs", \Self.temporary, .list("absolute paths"), "Container directories that are kept in memory.")
       .written { !$0.temporary.isEmpty }.otherwise("none")
   }

@@ -43,7 +43,7 @@ private struct SingleAction<Name: ActionName>: ServerAction {
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     let section = OperatorAction.section(Name.kind, .fault(context, isAlone: true))
     let format = OperatorAction.format(Name.kind, .fault(context, isAlone: true))
-    return [Key(key, \.action, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
+    return [Key(key, \.action, format, section.explanation).listing(section).page("how-to/servers.md#actions")]
   }
 
   func name(_ hosts: Hosts) -> String {
@@ -66,7 +66,7 @@ private struct Upgrade: ServerAction {
       Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
       OperatorAction.variantKey(context).within(\Self.start)
       OperatorAction.stopKeys().map { $0.within(\Self.stop) }
-    }.map { $0.page("how-to/clusters.md#actions") }
+    }.map { $0.page("how-to/servers.md#actions") }
   }
 
   func name(_ hosts: Hosts) -> String {
@@ -90,7 +90,7 @@ private struct CustomProcedure: ServerAction {
         "The actions to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
           + "An action without `nodes` applies to the current node."
       ).required
-    }.map { $0.page("how-to/clusters.md#actions") }
+    }.map { $0.page("how-to/servers.md#actions") }
   }
 
   func name(_ hosts: Hosts) -> String {

@@ -20,7 +20,7 @@ extension ServerSettings {
         "init", \.initialization, Placeholders(nodes: nodes).command,
         "An initialization command that runs once on the first node when all nodes are ready. "
           + "A role's `init` runs when that role's nodes are ready."
-      ).page("how-to/clusters.md#start")
+      ).page("how-to/servers.md#start")
       Key("ready_within", \.readyWithin, .positiveDuration, "The timeout for the cluster to become ready.")
         .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
       Key("absent", \.absent, .nodes(nodes), "The nodes that stay out of the cluster until an action starts them.")
@@ -29,10 +29,10 @@ extension ServerSettings {
       Key("membership", \.membership, membership.format, membership.explanation).listing(membership).otherwise(
         "none"
       )
-      .page("how-to/heal-real-servers.md")
+      .page("how-to/heal-a-cluster.md#heal-real-servers")
       let healing = ServerHealingSettings.keys(nodes)
       Key("healing", \.healing, healing.format, healing.explanation).listing(healing).otherwise("none")
-        .page("how-to/heal-real-servers.md")
+        .page("how-to/heal-a-cluster.md#heal-real-servers")
       Key("directory", \.directory, .directory, "The directory mounted at `/scenario` on all machines.").otherwise(
         "the directory of the scenario")
       Key(
@@ -112,7 +112,7 @@ extension ServerSettings.Program {
         "ports", \.ports, .publishedPorts,
         "The ports on the clients' `localhost` that lead to this node, such as `[\"8080:80\"]`.")
       Key("toxiproxy", \.toxiproxy, ToxiproxySettings.keys.format, ToxiproxySettings.keys.explanation)
-        .listing(ToxiproxySettings.keys).page("how-to/toxiproxy.md")
+        .listing(ToxiproxySettings.keys).page("how-to/tests.md#toxiproxy")
       clientKey(nodes)
     }
   }
@@ -160,7 +160,7 @@ extension ServerSettings.Program {
         "Additional processes that start and stop with the server, such as `{exporter: redis_exporter}`."
       ).written { !$0.processes.isEmpty }.otherwise("none")
       Key("ready", \.readiness, readiness.format, readiness.explanation).listing(readiness).otherwise("none")
-        .page("how-to/clusters.md#start")
+        .page("how-to/servers.md#start")
       Key("health", \.declaredHealth, health.format, health.explanation).listing(health).otherwise("from the image")
         .page("how-to/compose.md#health-checks")
       Key(
@@ -203,9 +203,9 @@ extension ServerSettings.Program {
       ).otherwise(
         "none"
       )
-      .page("how-to/server-telemetry.md#metrics")
+      .page("how-to/invariants.md#metrics")
       Key("traces", \.exportsTraces, .flag, "Whether the node runs an OTLP/HTTP receiver on port 4318.")
-        .written { $0.exportsTraces }.page("how-to/server-telemetry.md#traces")
+        .written { $0.exportsTraces }.page("how-to/invariants.md#traces")
       Key("leader", \.leader, leadership.format, leadership.explanation).listing(leadership)
         .otherwise("none")
       Key(

@@ -44,7 +44,7 @@ package struct NewAddress: DependencyFault {
       Key(
         key, \.hosts, .selector(context).ofNodes(context),
         "Crashes the selected nodes, and restarts them with their disks and with new IP addresses when the fault ends."
-      ).page("how-to/fault-tests.md#faults-on-names-and-addresses")
+      ).page("how-to/tests.md#faults-on-names-and-addresses")
     ]
   }
 
@@ -91,7 +91,7 @@ package struct DNSFault: DependencyFault {
     } check: { fault, fields throws(ScenarioError) in
       guard fault.lookups != .slow, let delay = fields.optional("delay") else { return }
       throw delay.keyError("`delay` requires `lookups: slow`; remove this key")
-    }.map { $0.page("how-to/fault-tests.md#faults-on-names-and-addresses") }
+    }.map { $0.page("how-to/tests.md#faults-on-names-and-addresses") }
   }
 
   package func name(_ hosts: Hosts) -> String { "dns \(lookups.rawValue) on \(hosts.name(self.hosts))" }

@@ -101,7 +101,7 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
     return settings(explanation) {
       Key("nodes", \.hosts, .selector(context), "The hosts whose connections are affected.").required
       keys.map { $0.within(\Self.rule) }
-    }.map { $0.page("how-to/fault-tests.md#faults-on-connections") }
+    }.map { $0.page("how-to/tests.md#faults-on-connections") }
   }
 
   package func name(_ hosts: Hosts) -> String {
@@ -156,9 +156,7 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
           rule.request = .position(call.nth)
           rule.times = Name.kind == .loseRequest ? MiddleboxRule.maxTimes : MiddleboxRule.huntedResponses
         }
-        func experiment(_ name: String, _ rank: Experiment.Rank, _ change: (inout MiddleboxRule) -> Void)
-          -> Experiment
-        {
+        func row(_ name: String, _ rank: Experiment.Rank, _ change: (inout MiddleboxRule) -> Void) -> Experiment {
           var fault = lost
           change(&fault.rule)
           var experiment = Experiment("\(name): \(call.label)", rank, FaultAction(fault))
@@ -168,14 +166,17 @@ private struct MiddleboxFault<Name: RuleName>: ConnectionFault {
         let rank = Experiment.Rank.singleCall(position: position)
         let status = MiddleboxRule.huntedStatus
         let (subject, order) = Name.kind == .loseRequest ? ("request", "before") : ("response", "after")
-        return [experiment("lost \(subject)", rank) { _ in }]
-          + (call.isHTTP ? [experiment("\(status) \(order)", rank) { $0.status = status }] : [])
-          + (Name.kind == .loseResponse ? [experiment("closed after", .variation) { $0.closes = true }] : [])
+        return [row("lost \(subject)", rank) { _ in }]
+          + (call.isHTTP ? [row("\(status) \(order)", rank) { $0.status = status }] : [])
+          + (Name.kind == .loseResponse ? [row("closed after", .variation) { $0.closes = true }] : [])
+          + (Name.kind == .loseResponse ? [row("silence after", .variation) { $0.resets = false }] : [])
       }
     }
   }
 
-  var detectionTime: Nanoseconds { Name.kind == .forget && !rule.resets ? MiddleboxRule.detectionTime : .zero }
+  var detectionTime: Nanoseconds {
+    [.forget, .loseResponse].contains(Name.kind) && !rule.resets ? MiddleboxRule.detectionTime : .zero
+  }
 
   var simplified: [Self] {
     var once = self

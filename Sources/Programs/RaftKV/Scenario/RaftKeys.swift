@@ -91,7 +91,7 @@ extension RaftSettings {
       "randomize", \.randomizes, .flag,
       "Whether to randomize the Raft settings for each seed. Size limits are chosen at random, timeouts "
         + "vary around the configured values, and some seeds disable extensions such as `pre_vote`."
-    ).page("reference/search.md")
+    ).page("reference/determinism.md")
     Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.randomizesSnapshots }
       .page("reference/raft.md#snapshots")
     Key(
@@ -99,7 +99,7 @@ extension RaftSettings {
       "The initial voters of the group. The other nodes wait until a membership change adds them."
     ).otherwise("all").page("reference/raft.md#membership")
     Key("healing", isOn: \.heals, within: healingKeys).written { $0.heals }.otherwise("`off`")
-      .page("reference/cluster-healing.md")
+      .page("reference/healing.md#consensus-clusters")
     Key(
       "blocking_sync", \.blocksOnSync, .flag,
       "Whether a server sends no Raft messages or responses while it syncs, like etcd."

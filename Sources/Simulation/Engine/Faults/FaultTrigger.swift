@@ -125,7 +125,7 @@ package struct FaultTrigger: Hashable, Sendable {
         "event", Format<ClusterEvent>.word,
         "A cluster event: \(alternatives(ClusterEvent.allCases.map { "`\($0.rawValue)`" })).",
         get: { if case .cluster(let event) = $0.event { event } else { nil } }, set: { $0.event = .cluster($1) }
-      ).page("how-to/steps.md#events")
+      ).page("how-to/hunt.md#events")
       Key<FaultTrigger>(
         "value", .text, "The name of a node value, such as `term`, whose change triggers the fault.",
         get: { if case .value(let name) = $0.event { name } else { nil } }, set: { $0.event = .value($1) })

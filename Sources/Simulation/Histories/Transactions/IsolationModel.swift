@@ -1,5 +1,5 @@
 /// A transaction isolation guarantee. Names follow Elle (jepsen-io/elle, `consistency_model.clj`), and
-/// docs/how-to/transactions.md defines them.
+/// docs/how-to/histories.md defines them.
 @usableFromInline package struct IsolationModel: Hashable, Sendable {
   package enum Level: String, Sendable, CaseIterable {
     case readUncommitted = "read-uncommitted"

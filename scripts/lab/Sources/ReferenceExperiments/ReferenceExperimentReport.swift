@@ -32,7 +32,7 @@ package struct ReferenceExperimentReport: Sendable {
       The scenarios in `scenarios/papers` reproduce published experiments. The files in
       `scripts/lab/reference-experiments` contain the published figures and the tolerances, which are
       called gates.
-      [Reference experiments](../docs/internals/reference-experiments.md) explains the comparisons.
+      [Reference experiments](../docs/internals/testing.md) explains the comparisons.
 
       Every case runs on \(rounds) of seeds. Figures separated by a slash are the results of
       different ranges.

@@ -41,7 +41,7 @@ package struct RowsDrawing {
     if let band {
       let from = xPosition(band.lowerBound)
       let to = xPosition(band.upperBound)
-      svg.shape(
+      svg.path(
         "band", [(from, top), (to, top), (to, bottom), (from, bottom)], hue: 0, title: "where figures may lie")
     }
     for mark in axis {

@@ -28,7 +28,7 @@ package struct Burst: HostFault {
       if burst.reads, context.hosts.clients == 1 {
         throw try fields.required("reads").keyError("found one client; expected one that writes and one that reads")
       }
-    }.map { $0.page("how-to/steps.md#bursts") }
+    }.map { $0.page("how-to/hunt.md#bursts") }
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
