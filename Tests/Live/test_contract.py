@@ -122,6 +122,8 @@ def test_without_a_majority_a_write_has_no_outcome_and_the_node_is_not_ready(clu
     assert cluster.http(leader, "/readyz").status_code == 200
     for node in followers:
         cluster.processes[node].send_signal(signal.SIGSTOP)
+        # On a busy host, the other threads keep running for a while.
+        os.waitid(os.P_PID, cluster.processes[node].pid, os.WSTOPPED)
     try:
         assert refusal(cluster.call, "Put", leader, timeout=1, key=b"late") == "deadline_exceeded"
         eventually(lambda: cluster.http(leader, "/readyz").status_code == 503)

@@ -100,8 +100,7 @@ package struct Survey {
     let actions = point.plan.actions.indices
     let rows =
       actions.map(actionAlone) + dependencyRows + healingRows + clusterRows
-      + actions.compactMap(actionBeforeRestart)
-      + requestedFaults + actions.compactMap(actionUnderPartition)
+      + actions.compactMap(actionBeforeRestart) + requestedFaults + actions.compactMap(actionUnderPartition)
       + actions.flatMap { first in actions.dropFirst(first + 1).map { pair(first, $0) } }
     var runs: [SurveyRun] = []
     for (subject, name, planned) in rows {
@@ -212,10 +211,8 @@ package struct Survey {
     guard !point.space.hasServices || point.leader != nil else { return [] }
     var rows: [Row] = []
     if let partition {
-      rows.append(
-        row("partition of \(point.leader == nil ? "one node" : "the leader")") {
-          $0.add(partition, at: .zero, for: half)
-        })
+      let target = point.leader == nil ? "one node" : "the leader"
+      rows.append(row("partition of \(target)") { $0.add(partition, at: .zero, for: half) })
     }
     if let restartOfAll {
       rows.append(
@@ -234,7 +231,10 @@ package struct Survey {
         })
     }
     if point.space.clientsHoldState, point.kinds.contains(.pause), point.space.hosts.clients > 1 {
-      rows.append(row("pause of the clients") { $0.add(.pause(source.laterClients), at: .zero, for: half) })
+      // A pause matters only if it catches the client that holds the lock.
+      let starts = (0..<Self.repetitions).map { half * 3 / 2 * $0 }
+      let pause = FaultAction.pause(source.laterClients)
+      rows.append(row("pause of the clients") { for start in starts { $0.add(pause, at: start, for: half) } })
     }
     return rows
   }

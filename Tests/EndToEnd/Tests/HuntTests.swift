@@ -236,7 +236,8 @@ struct HuntTests {
   @Test("So has a requested fault that the disk budget always prevents", .slow, .enabled(if: ServerRun.isSupported))
   func preventedFault() throws {
     let workspace = try Workspace(
-      "nodes: 1, server: {command: sleep 999}", "settle: {skip: service-recovers}", "hunt: {with: [wipe]}")
+      "nodes: 1, server: {command: 'echo x >file; sync; exec sleep 999'}", "settle: {skip: service-recovers}",
+      "hunt: {with: [wipe]}")
     let result = try workspace.faultline("hunt", "run.yaml", "--stages", "survey")
     #expect(result.status == 2 && result.output.contains("`wipe` is in `hunt.with`"), "\(result.text)")
   }

@@ -89,7 +89,8 @@ struct ReadmeTests {
     }
     #expect(!named.isEmpty)
     let scenarios = [
-      "leader-crash": "raft", "lazy-fsync": "failing", "leader-answers-by-itself": "failing",
+      "members-die": "healing", "leader-crash": "raft", "lazy-fsync": "failing",
+      "leader-answers-by-itself": "failing",
     ]
     for directory in named {
       let name = directory.split(separator: "/")[2]

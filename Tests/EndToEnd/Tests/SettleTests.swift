@@ -150,7 +150,7 @@ struct SettleTests {
       "faults: [{at: 2s, run: {nodes: n1, command: redis-cli set broken 1 ex 1}}]", "settle: {within: 10s}")
     let result = try workspace.run("duration=3s")
     expect(result, exits: 1, saying: "attempts failed, after 10.0 s without a fault")
-    #expect(result.text.contains(/time 1[34]\.\d s virtual/), "the deadline is the only one")
+    #expect(result.text.contains(/╵ 0 s 1[34]\.\d+ s/), "the deadline is the only one")
     expect(try workspace.run("duration=3s", "faults.0.run.command=redis-cli set broken 1 px 1"), exits: 0)
   }
 

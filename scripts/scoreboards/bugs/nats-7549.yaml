@@ -2,7 +2,7 @@ name: nats-7549
 extends: ../hunts/nats.yaml
 description: A bit flip on one of three servers loses acknowledged writes.
 expected_verdict: {violation: linearizable}
-seed: 9
+seed: 13
 workload.mix: {put: 100%}
 workload.keys: 100
 workload.stop: 8s
@@ -10,4 +10,4 @@ workload.start: 2s
 faults:
   - {at: 10s, damage: {nodes: n1, path: "*/faultline/msgs/*.blk"}}
   - {at: 10s, for: 100ms, crash: all}
-sweep: {seeds: 1..10}
+sweep: {seeds: 11..20}
