@@ -72,10 +72,12 @@ package struct HuntPoint: Sendable {
   var limitsOutages: Bool { maxOutage != nil || group?.timeLimit != nil }
   var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
   /// A distinct name for each of the scenario's actions.
-  package var actionNames: [String] {
+  var actionNames: [String] {
     let names = plan.actions.map { $0.action.fault.name(space.hosts) }
     return names.enumerated().map { index, name in names.count { $0 == name } > 1 ? "\(name) #\(index + 1)" : name }
   }
+  /// The same, with the point's settings, because an action may succeed at one point and fail at another.
+  package var actionNamesInSweep: [String] { actionNames.map { settings.isEmpty ? $0 : "\($0), with \(settings)" } }
   /// Whether composed episodes may target the nodes freely. Services get experiments and random faults instead.
   package var canComposeEpisodes: Bool {
     !plan.targetsMinority && baseline.heals == .all && !outageKinds.isEmpty && (leader != nil || !space.hasServices)
@@ -183,7 +185,7 @@ package struct HuntPoint: Sendable {
   /// Maps the name of each action that a run has tried to nil if it has succeeded, and otherwise to its first failure.
   func outcomesOfActions(in result: RunResult) -> [String: String?] {
     var outcomes: [String: String?] = [:]
-    for (branch, name) in zip(plan.actions, actionNames) {
+    for (branch, name) in zip(plan.actions, actionNamesInSweep) {
       let records = result.records(of: branch.action)
       let occurrences = records.filter(\.hadEffect).flatMap(\.occurrences)
       if occurrences.contains(where: { $0.failure == nil }) {

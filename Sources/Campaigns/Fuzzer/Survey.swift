@@ -101,7 +101,7 @@ package struct Survey {
     let rows =
       actions.map(actionAlone) + dependencyRows + healingRows + clusterRows
       + actions.compactMap(actionBeforeRestart) + requestedFaults + actions.compactMap(actionUnderPartition)
-      + actions.flatMap { first in actions.dropFirst(first + 1).map { pair(first, $0) } }
+      + actions.flatMap { first in actions.filter { $0 != first }.map { pair(first, $0) } } + oneWayRows
     var runs: [SurveyRun] = []
     for (subject, name, planned) in rows {
       let trial = StoredTrial(planned, at: point)
@@ -239,6 +239,13 @@ package struct Survey {
     return rows
   }
 
+  /// Dense faults would depose a leader that can only send or only receive, and so hide that it stays in office.
+  private var oneWayRows: [Row] {
+    guard partition != nil, let leader = point.leader else { return [] }
+    return [("to", PartitionShape.oneWay(from: .others, to: leader)), ("from", .oneWay(from: leader, to: .others))]
+      .map { word, cut in row("no messages \(word) the leader") { $0.add(.partition(cut), at: .zero, for: half) } }
+  }
+
   private var source: FaultSource { builder(stream: 0).faultSource }
 
   private func builder(stream: UInt64) -> ScheduleBuilder {
@@ -263,7 +270,7 @@ package struct Survey {
       let node = Selector.hosts([nodes[0]])
       return point.kinds.flatMap { $0.type.variants(on: node, source) }.map { name, action in
         row(roles.count > 1 ? "\(name) in \(role)" : name) { trial in
-          trial.add(action, at: action.isInstant ? half / 2 : half / 4, for: half / 2)
+          trial.add(action, at: action.isInstant ? half / 2 : .zero, for: half)
           guard let restartKind, !action.stopsProcesses else { return }
           trial.add(.outage(restartKind, of: node), at: half / 2, for: downtime)
         }
@@ -304,11 +311,11 @@ package struct Survey {
     }
   }
 
-  /// One run has both orders.
+  /// All nodes recover from their disks after the second action.
   private func pair(_ first: Int, _ second: Int) -> Row {
-    row("\(point.actionNames[first]), with \(point.actionNames[second])") { trial in
-      var time = Nanoseconds.zero
-      for index in [first, second, first] { time = add(action: index, at: time, to: &trial) }
+    row("\(point.actionNames[first]), then \(point.actionNames[second])") { trial in
+      let time = add(action: second, at: add(action: first, at: .zero, to: &trial), to: &trial)
+      if let restartOfAll { trial.add(restartOfAll, at: time, for: downtime) }
     }
   }
 }

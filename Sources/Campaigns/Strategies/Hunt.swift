@@ -99,9 +99,7 @@ private struct HuntTarget {
     let times = [points[0].window.lowerBound, points[0].window.upperBound].map { HumanFormat.moment($0.count) }
     var text =
       "Hunting in \(file.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(faultNames.joined(separator: ", "))."
-    if points.contains(where: { $0.canStretchRuns }) {
-      text += " Most runs are longer, to fit more faults."
-    }
+    if points.contains(where: \.canStretchRuns) { text += " Most runs are longer, to fit more faults." }
     if !file.scenario.faults.isEmpty { text += " The scenario's own faults are ignored." }
     if points.count > 1 { text += " The search time is split across \(points.count) sweep points." }
     if points.contains(where: \.changesWorkload) { text += " Some runs change the workload to expose stale reads." }
@@ -221,7 +219,7 @@ private final class HuntSearch: Strategy {
     plan.findsLeader = points.contains(where: \.countsFailovers)
     for mark in assertions { plan.assertions[mark.name] = mark.count > 0 }
     plan.survey = fuzzer.survey.map(\.name)
-    plan.actions = points.flatMap(\.actionNames).distinct
+    plan.actions = points.flatMap(\.actionNamesInSweep)
     plan.kinds = points.flatMap(\.generalKinds).map(\.name).distinct
     plan.requestedKinds = points.flatMap(\.plan.added).map(\.name).distinct.filter(plan.kinds.contains)
     plan.rareEvents = baseline.rareEvents

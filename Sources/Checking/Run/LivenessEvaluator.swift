@@ -4,6 +4,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTimeline
+import FaultlineWorkloads
 
 /// Converts recovery failures of real programs into findings. A failure is a violation unless the scenario, a
 /// client or an unfinished action may have caused it.
@@ -59,6 +60,10 @@ struct LivenessEvaluator {
     let attempts = clients.attempts().attempts.filter { !hasClients || $0.origin != .healthCheck }
     guard !scenario.settle.skipped.contains(.serviceRecovers), hasClients || !attempts.isEmpty else { return nil }
     if let reason = hasClients ? setupProblem : nil { return .inconclusive(reason) }
+    let requests = (scenario.workload?.operations.base as? HTTPRequests)?.requests.map(\.line) ?? []
+    if let unsent = requests.first(where: { line in !attempts.contains { $0.kind.request == .text(line) } }) {
+      return .inconclusive("no client sent `\(unsent)`; use a longer `duration` or a higher rate")
+    }
     let times = attempts.filter(\.isServed).map { scenario.areFaultsStartedByTests ? $0.ended : $0.invoked }
     return .held("", Evidence(hasClients ? .operations : .checks, at: times, after: [.lastFault]))
   }

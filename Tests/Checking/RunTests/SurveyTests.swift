@@ -35,7 +35,7 @@ struct SurveyTests {
     let expected = [
       first, second, "partition of one node", "restart of all nodes", "restart of the only informed voter",
       "\(first), then a restart", "\(second), then a restart", "\(first), under a partition",
-      "\(second), under a partition", "\(first), with \(second)",
+      "\(second), under a partition", "\(first), then \(second)", "\(second), then \(first)",
     ]
     #expect(hunt.survey.map(\.name) == expected.map { "cluster: \($0)" })
     #expect(try expected.allSatisfy { try hunt.scenario(of: $0).validated != nil })
@@ -46,6 +46,26 @@ struct SurveyTests {
     let run = try PlannedHunt(redis("nodes: 3", Self.actions)).scenario(of: "then a restart")
     #expect(run.faults.map { $0.actions[0].kind } == ["run", "power", "run", "power"])
     #expect(run.workload?.stop == run.faults[1].start)
+  }
+
+  @Test("A pair of actions is followed by a restart, which shows what they have left on the disks")
+  func pair() throws {
+    let run = try PlannedHunt(redis("nodes: 3", Self.actions)).scenario(of: "n1, then run")
+    #expect(run.faults.map { $0.actions[0].kind } == ["run", "run", "power"])
+  }
+
+  @Test("A leader is also cut off in each direction alone")
+  func oneWay() throws {
+    let scenario = try ScenarioReader.read(path: "\(Repository.root)/scenarios/raft/leader-crash.yaml")
+    let names = PlannedHunt(scenario).survey.map(\.name)
+    #expect(names.suffix(2) == ["to", "from"].map { "cluster: no messages \($0) the leader" })
+  }
+
+  @Test("An action must succeed at each point of a sweep")
+  func actionsInSweep() throws {
+    let scenario = try redis("nodes: 3", Self.actions)
+    let names = ["a=1", "a=2"].map { Set(HuntPoint(scenario, settings: $0).actionNamesInSweep) }
+    #expect(names[0].count == 2 && names[0].isDisjoint(with: names[1]))
   }
 
   @Test("A survey leaves out the faults that the scenario excludes")

@@ -48,6 +48,13 @@ struct ServiceRequestTests {
     #expect(received == ["got POST /orders order 0 a0", "got GET /  a1", "got POST /orders order 2 a2"])
   }
 
+  @Test("A request that was never sent has not been tested")
+  func unsentRequest() throws {
+    let requests = (1...20).map { "'GET http://api/\($0)'" }.joined(separator: ", ")
+    let result = try workspace.run("duration=2s", "workload.requests=[\(requests)]")
+    #expect(result.status == 2 && result.output.contains("no client sent"), "\(result.text)")
+  }
+
   @Test("A service is ready once it listens, and finds the project's virtual environment")
   func defaults() throws {
     let workspace = try Workspace(

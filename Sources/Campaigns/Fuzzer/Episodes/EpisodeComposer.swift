@@ -82,12 +82,10 @@ final class EpisodeComposer {
     guard parts.hasLeader, !sparesLeader, outage.action.kind == HuntKind.partition.name,
       targets.contains(where: parts.isSingleNode)
     else { return }
-    if hasReads {
-      // A clock that jumps back extends a lease.
-      if let jump = parts.clockJump(on: .state(.previousTarget)), draws.happens(.leaderClockJumps) {
-        steps += [jump]
-      }
-    } else if draws.happens(.burstDuringPartition), let burst = parts.burst(to: .state(.previousTarget)) {
+    // A clock that jumps back extends a lease.
+    if let jump = parts.clockJump(on: .state(.previousTarget)), draws.happens(.leaderClockJumps) { steps += [jump] }
+    guard !hasReads else { return }
+    if draws.happens(.burstDuringPartition), let burst = parts.burst(to: .state(.previousTarget)) {
       // The entries matter most if the others have compacted their logs by the time that the node returns.
       if parts.canObserve(.cluster(.snapshot)), draws.happens(.endsAtEvent),
         let position = steps.lastIndex(where: { $0.action == outage.action })

@@ -16,11 +16,14 @@ struct Preparation {
     case diskError
     /// A follower misses writes, and perhaps a snapshot.
     case laggingNode
+    /// A node's clock is as slow, and the others are as fast, as the scenario allows. That prolongs its lease.
+    case slowClock
     case burst
     case actions
 
     fileprivate var weight: Double {
       switch self {
+      case .slowClock: 16
       case .lateMessages, .slowNetwork, .laggingNode, .slowSyncs, .diskError, .blockedCommits: 2
       case .actions: 1.5
       case .stalledDisk, .burst: 0.5
@@ -50,7 +53,12 @@ extension EpisodeParts {
     case .lateMessages: return lateMessages(of: node)
     case .slowNetwork: return slowNetwork()
     case .slowSyncs: return slowSyncs(on: draws.one(of: [followers ?? node, followers ?? node, node]))
-    case .stalledDisk: return lasting(.stalledDisk(node))
+    case .stalledDisk: return lasting([.stalledDisk(node)])
+    case .slowClock:
+      var preparation = lasting(source.drift(on: node))
+      preparation.outage = [.isolation]
+      preparation.reads = .readsAtLikelyStaleLeader
+      return preparation
     case .blockedCommits: return blockedCommits()
     case .diskError: return diskError(on: draws.one(of: [followers ?? node, node]))
     case .laggingNode: return laggingNode()
@@ -93,6 +101,7 @@ extension EpisodeParts {
     case .slowSyncs, .stalledDisk: point.kinds.contains(.disk)
     case .laggingNode: schedule.victims.count > 2 && point.kinds.contains(.partition)
     case .blockedCommits: followers != nil && point.kinds.contains(.disk)
+    case .slowClock: point.space.drift > 0 && point.kinds.contains(.clock)
     case .burst: point.kinds.contains(.burst)
     case .diskError: point.kinds.contains(.callError)
     case .actions: actionFactor > 0
@@ -100,9 +109,9 @@ extension EpisodeParts {
   }
 
   /// Returns a preparation that ends a little before or after the disruption.
-  private func lasting(_ action: FaultAction) -> Preparation {
+  private func lasting(_ actions: [FaultAction]) -> Preparation {
     Preparation(lead: draws.time(reactionTime / 10, reactionTime * 2)) { disruption, lead in
-      [outlasting(disruption, Step(action, for: lead))]
+      actions.map { outlasting(disruption, Step($0, for: lead)) }
     }
   }
 
@@ -140,7 +149,7 @@ extension EpisodeParts {
     preparation.victim = node
     // A full partition or a crash would discard the delayed messages.
     preparation.outage = slowsRequests ? [.pause] : [.pause, .outgoingCut]
-    if !slowsRequests { preparation.reads = .readsDuringLateMessages }
+    if !slowsRequests { preparation.reads = .readsAtLikelyStaleLeader }
     return preparation
   }
 
@@ -168,7 +177,7 @@ extension EpisodeParts {
   private func slowSyncs(on nodes: Selector) -> Preparation {
     let time = draws.time(reactionTime / 20, reactionTime / 2)
     let action = FaultAction.slowSyncs(nodes, taking: time)
-    guard draws.happens(.slowSyncBeforeOutage) else { return lasting(action) }
+    guard draws.happens(.slowSyncBeforeOutage) else { return lasting([action]) }
     var preparation = Preparation(lead: draws.time(time, time * 4)) { _, lead in [Step(action, for: lead + time)] }
     preparation.victim = nodes == followers || isSingleNode(nodes) ? nodes : nil
     preparation.outage = [.power]

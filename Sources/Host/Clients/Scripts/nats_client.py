@@ -12,7 +12,8 @@ import socket
 from faultline_client import Client, ClientError, Failed, serve
 
 NO_MESSAGE, WRONG_SEQUENCE = 10037, 10071
-ABSENT = "absent"
+ABSENT, MARKER = "absent", "marker"
+MAX_MARKERS = 16
 
 
 class NATSClient(Client):
@@ -21,7 +22,7 @@ class NATSClient(Client):
         self.lines = self.socket.makefile("rb")
         self.inbox, self.numbers = f"inbox.{os.urandom(8).hex()}", itertools.count()
         self.socket.sendall(f'CONNECT {{"verbose": false, "headers": true, "no_responders": true}}\r\nSUB {self.inbox}.* 1\r\n'.encode())
-        stream = {"name": "faultline", "subjects": ["key.*"], "storage": "file", "num_replicas": int(self.options.get("replicas", 1))}
+        stream = {"name": "faultline", "subjects": ["key.>"], "storage": "file", "num_replicas": int(self.options.get("replicas", 1))}
         self.request("$JS.API.STREAM.CREATE.faultline", json.dumps(stream))
 
     def request(self, subject, body, header="", allowed=None):
@@ -51,20 +52,34 @@ class NATSClient(Client):
         message = self.request("$JS.API.STREAM.MSG.GET.faultline", json.dumps(query), allowed=NO_MESSAGE).get("message")
         return (message["seq"], base64.b64decode(message.get("data", "")).decode()) if message else (0, ABSENT)
 
-    def confirm_leader(self):
-        """Confirms leadership with a write, because a deposed leader still serves reads but cannot commit."""
-        self.put("barrier", "0")
+    def mark(self, key):
+        """Commits a message beside the key's values. A deposed leader still serves reads, but cannot commit."""
+        return self.request(f"key.{key}.marker", MARKER)["seq"]
+
+    def replace(self, key, sequence, text):
+        return "error" not in self.request(f"key.{key}.value", text, f"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n", WRONG_SEQUENCE)
 
     def last(self, key):
-        self.confirm_leader()
-        sequence, text = self.message(last_by_subj=f"key.{key}")
-        return sequence, None if text == ABSENT else text
+        """Any response may be from a deposed leader, so the messages after the value must lead to a new marker."""
+        marker = self.mark(key)
+        position, _ = sequence, text = self.message(last_by_subj=f"key.{key}.value")
+        for _ in range(MAX_MARKERS):
+            if position >= marker:
+                return sequence, text
+            position, found = self.message(seq=position + 1, next_by_subj=f"key.{key}.*")
+            if not position:
+                break
+            sequence, text = (sequence, text) if found == MARKER else (position, found)
+        # Only the leader can tell. Always asking it this way would hit nats-server#4320.
+        if self.replace(key, sequence, text):
+            return sequence, text
+        raise Failed("the response was outdated", code="outdated-response")
 
     def get(self, key):
-        return self.last(key)[1]
+        return None if (text := self.last(key)[1]) == ABSENT else text
 
     def put(self, key, text):
-        return self.request(f"key.{key}", text)["seq"]
+        return self.request(f"key.{key}.value", text)["seq"]
 
     def delete(self, key):
         self.put(key, ABSENT)
@@ -72,18 +87,18 @@ class NATSClient(Client):
     def cas(self, key, old, new):
         while True:
             sequence, text = self.last(key)
-            if text != old:
+            if text != (ABSENT if old is None else old):
                 return False
-            if "error" not in self.request(f"key.{key}", new, f"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n", WRONG_SEQUENCE):
+            if self.replace(key, sequence, new):
                 return True
 
     def send(self, log, message):
         return self.put(log, str(message))
 
     def poll(self, log, offset):
-        self.confirm_leader()
+        self.mark(log)
         pairs = []
-        while (found := self.message(seq=max(offset, 1), next_by_subj=f"key.{log}"))[0]:
+        while (found := self.message(seq=max(offset, 1), next_by_subj=f"key.{log}.value"))[0]:
             pairs.append((found[0], int(found[1])))
             offset = found[0] + 1
         return pairs

@@ -14,7 +14,7 @@ package enum Chance: Sendable {
   case linkLatency, pausesClients, pausesLockHolders, clockDrift, damagesBusyFile
   // Episodes
   case preparation, secondPreparation, actionDisrupts
-  case burstDuringPartition, readsDuringOutage, readsDuringLateMessages, actionDuringPartition
+  case burstDuringPartition, readsDuringOutage, readsAtLikelyStaleLeader, actionDuringPartition
   case electionStorm, preparationBeforeStorm, stormStrikesAtOnce, strikesAtCommit, restartsInSlowNetwork
   case strikesAtOnce, endsAtEvent, repeatsAction, delaysIncoming, slowsRequestsFirst, intermittentDiskError
   case slowSyncBeforeOutage, leaderClockJumps
@@ -52,7 +52,7 @@ package enum Chance: Sendable {
     case .actionDisrupts: 1 / 5  // The disruption is one of the scenario's `actions` instead of an outage.
     case .burstDuringPartition: 1 / 4  // A partitioned node gets a burst of writes.
     case .readsDuringOutage: 1 / 4  // A burst of reads lasts through an outage of the leader.
-    case .readsDuringLateMessages: 1 / 2  // The same, if the leader's messages are delayed.
+    case .readsAtLikelyStaleLeader: 1 / 2  // The same, if its messages are delayed or its clock is slow.
     case .actionDuringPartition: 1 / 3  // Any other partitioned node gets one of the scenario's `actions`.
     case .electionStorm: 1 / 3  // An episode deposes the leader, and interrupts the elections that follow.
     case .preparationBeforeStorm: 1 / 3  // Such an episode begins with a preparation.
