@@ -3,7 +3,7 @@
 // time in, and builds quickly. The release configuration optimizes nearly all of them. Both give the same digests.
 import PackageDescription
 
-/// The modules that the default build optimizes. results/build.md has their costs and gains.
+/// The modules that the default build optimizes. results/performance.md compares the two builds.
 let hot = [
   "Base/Primitives", "Base/Telemetry", "Base/Node", "Simulation/Kernel", "Protocols/Raft", "Protocols/RaftHosting",
   "Simulation/Timeline", "Checking/RaftChecking", "Programs/RaftKV",
@@ -73,7 +73,7 @@ func debugFlags(of path: String) -> [String] {
   return flags
 }
 
-/// results/benchmarks.md has the gains of these flags.
+/// results/performance.md has the gains of these flags.
 func releaseFlags(of path: String) -> [String] {
   // Debug information makes the build slower. Backtraces have function names without it.
   var flags = frontend("-gnone")
@@ -310,7 +310,7 @@ let allTests: [Target] = [
   tests("Simulation/Scenarios", "TestSupport"),
   tests("Checking/Consistency", "Consistency"),
   tests("Checking/Run", "TestSupport Strategies"),
-  tests("Reporting/Telemetry", "TestSupport Observability"),
+  tests("Reporting/Telemetry", "TestSupport Observability Artifacts"),
   tests("Reporting/Text", "Text"),
   tests("Reporting/HTML", "HTML"),
   tests("Campaigns/Store", "SQL Store"),

@@ -104,28 +104,13 @@ nav:
       - docs/internals/transcripts.md
   - Results:
       - results/bugs.md
-      - results/services.md
-      - results/flaky-tests.md
+      - results/detection.md
       - results/findings.md
       - results/upstream.md
-      - results/life-cycle.md
-      - results/verdicts.md
-      - results/crashes.md
-      - results/isolation.md
-      - results/mutants.md
-      - results/shrink.md
-      - results/conformance.md
-      - results/parity.md
-      - results/reference-experiments.md
-      - results/benchmarks.md
-      - results/build.md
-      - results/gates.md
-      - results/live.md
-      - results/mesh.md
-      - results/healing-raft.md
-      - results/alerts.md
-      - results/identity.md
-      - results/certificates.md
+      - results/checks.md
+      - results/fidelity.md
+      - results/performance.md
+      - results/healing.md
   - Project:
       - CONTRIBUTING.md
       - SECURITY.md

@@ -2,7 +2,7 @@
 """Fails if hunts no longer find a bug in about as many runs as .ci/runs-until-found.tsv records.
 
 A change to the fuzzer reshuffles every hunt. A bug may therefore take twice its recorded runs plus ten, with any of
-three seeds. results/gates.md says how to install the programs of each board.
+three seeds. CONTRIBUTING.md says how to install the programs of each board.
 """
 
 import argparse

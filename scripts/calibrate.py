@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the table of results/healing-raft.md that compares the Raft model with hosted etcd.
+"""Compares the Raft model with hosted etcd. results/fidelity.md summarizes the table.
 
 Both systems get the same workload and faults. Each figure is a median over the seeds. Exits with 1 if too few of the
 held-out figures agree.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the incident table of results/healing-raft.md.
+"""Measures the public incidents in results/healing.md.
 
 Each scenario's sweep has three points: no loop, a naive loop, and the default loop. Exits with 1 unless the
 default loop passes on every seed, and the naive loop violates an expectation on at least 80 % of them.
@@ -31,7 +31,7 @@ COLUMNS = (
 # A naive policy that crashes violates `safety`, which must not count as a reproduced mistake.
 # Whether a mistake causes an outage depends on the timing.
 MAX_HARMLESS_SHARE = 0.2
-# A regression limit for --hunt. results/healing-raft.md says why the others are not caught.
+# A regression limit for --hunt. results/healing.md says why the others are not caught.
 MIN_CAUGHT = 7
 ALWAYS_REQUIRED = {"safety", "linearizable"}
 

@@ -2,7 +2,7 @@
 """Fails if a simulation executes 3 % more instructions than .ci/instructions.json records.
 
 CPU times are too noisy for a gate, but Cachegrind's counts are within 2 % after unrelated changes. They
-depend on the build configuration, the compiler and the C library. results/gates.md says which ones were used.
+depend on the build configuration, the compiler and the C library. CONTRIBUTING.md says which ones were used.
 """
 
 import argparse

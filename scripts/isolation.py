@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the table in results/isolation.md. Usage: isolation.py FAULTLINE [ROW...]
+"""Measures the isolation levels in results/detection.md. Usage: isolation.py FAULTLINE [ROW...]
 
 For each database and isolation level, runs seeds until every permitted anomaly has occurred, and shrinks one run
 per anomaly. Exits with 1 if an anomaly does not occur within five seeds or does not shrink to four transactions,

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the tables in results/services.md.
+"""Prints the table of services in results/detection.md.
 
 `install` installs the libraries of scripts/scoreboards/services in /opt/services, and needs root. `scenarios` checks that each
 baseline run passes, that a written fault shows the bug, and that the fix passes that fault. `hunts` runs one blind
@@ -277,7 +277,7 @@ if __name__ == "__main__":
     arguments = parser.parse_intermixed_args()
     names = set(arguments.names or SETS)
     if unknown := names - {*SETS, *(bug.name for bugs in SETS.values() for bug in bugs)}:
-        parser.error(f"found {min(unknown)}; expected a set, or a bug in results/services.md")
+        parser.error(f"found {min(unknown)}; expected a set, or a bug in results/detection.md")
     chosen = [bug for name, bugs in SETS.items() for bug in bugs if names & {name, bug.name}]
     if arguments.action == "install":
         install(chosen)

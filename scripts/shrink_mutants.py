@@ -3,7 +3,7 @@
 
     keep ID SCENARIO SEED   shrinks the failure with pinned random choices, extends the run until the unmodified
                             build passes, and writes Tests/Regressions/ID-CHECKER-NUMBER.yaml
-    measure                 shrinks the original failure of every regression again, and prints results/shrink.md
+    measure                 shrinks the original failure of every regression again, for results/checks.md
 
 Both use the executable of `scripts/mutants.py build`.
 """
@@ -145,10 +145,10 @@ The median time was {statistics.median(times):.1f} s.
 
 ## Method
 
-    scripts/shrink_mutants.py measure > results/shrink.md
+    scripts/shrink_mutants.py measure
 
 The scenarios in `Tests/Regressions` come from failures that hunts found in
-[mutants](mutants.md). The script shrinks each original failure again with
+mutants. The script shrinks each original failure again with
 `faultline shrink --pin --for {BUDGET}s`, using {os.cpu_count()} cores in parallel.
 
 A result is *1-minimal* if the search finished within its budget, so that no single fault,
@@ -168,8 +168,7 @@ fixed, so that it fails with every seed.
   the median fault count after shrinking was {statistics.median(size[0] for size in hard):g},
   the median operation count was {statistics.median(size[1] for size in hard):g},
   and shrinking took at most {max(size[2] for size in hard):.1f} s.
-- The table omits failures that
-  [could not be kept as regressions](../docs/internals/testing.md#failures-without-a-regression).""")
+- The table omits failures that could not be kept as regressions.""")
 
 
 if sys.argv[1:2] == ["keep"] and len(sys.argv) == 5:

@@ -24,7 +24,7 @@ cases = functools.cache(certificate_cases.cases)
 
 # For each group, the number of cases and the number on which Faultline and OpenSSL 3.0 agree.
 COUNTS = {"path": (130, 119), "spiffe": (37, 7), "crl": (80, 75), "ocsp": (61, 57), "pkits": (224, 214)}
-# The cases that only Faultline accepts or rejects. results/certificates.md gives the reasons.
+# The cases that only Faultline accepts or rejects. results/fidelity.md gives the reasons.
 ACCEPTED = ["path/*-last-second", "path/issuer-as-anchor", "path/dead-end-first", "crl/a-minute-early"]
 REJECTED = [
     "spiffe/invalid *",

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the table of real servers in results/benchmarks.md.
+"""Measures the CPU time of real servers for results/performance.md, and compares it with two older commits.
 
 Each row is a sweep of one scenario with written faults, on one worker. The executables take turns, and each
 runs the scenario files of its own commit. Times are the CPU time of all processes, from `perf stat`.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the table of performance targets in results/benchmarks.md.
+"""Prints a table of speed ratios. results/performance.md quotes those to canonical/raft and the bare log.
 
 Figures are ratios to a baseline that is measured in the same run: the test fixture of canonical/raft, the bare log,
 or an older commit of this repository. That commit and HEAD are cloned into DIRECTORY, and are built and run

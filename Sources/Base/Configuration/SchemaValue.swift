@@ -28,7 +28,7 @@ package enum SchemaValue: Sendable {
     let indent = String(repeating: "  ", count: level + 1)
     let end = "\n" + String(repeating: "  ", count: level)
     switch self {
-    case .text(let text): return Self.quoted(text)
+    case .text(let text): return CanonicalYAML.quoted(text)
     case .number(let number): return "\(number)"
     case .truth(let truth): return truth ? "true" : "false"
     case .list(let elements) where elements.isEmpty: return "[]"
@@ -36,18 +36,9 @@ package enum SchemaValue: Sendable {
       return "[\n" + elements.map { indent + $0.json(level: level + 1) }.joined(separator: ",\n") + end + "]"
     case .map(let pairs) where pairs.isEmpty: return "{}"
     case .map(let pairs):
-      let lines = pairs.map { "\(indent)\(Self.quoted($0.key)): \($0.value.json(level: level + 1))" }
+      let lines = pairs.map { "\(indent)\(CanonicalYAML.quoted($0.key)): \($0.value.json(level: level + 1))" }
       return "{\n" + lines.joined(separator: ",\n") + end + "}"
     }
-  }
-
-  private static func quoted(_ text: String) -> String {
-    var result = "\""
-    for scalar in text.unicodeScalars {
-      if scalar == "\"" || scalar == "\\" { result += "\\" }
-      result.unicodeScalars.append(scalar)
-    }
-    return result + "\""
   }
 }
 

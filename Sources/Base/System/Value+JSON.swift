@@ -1,4 +1,5 @@
 import FaultlineNode
+import FaultlinePrimitives
 import Foundation
 
 extension Value {
@@ -25,7 +26,7 @@ private struct CodableValue: Codable {
 
   init(from decoder: any Decoder) throws {
     // Try maps and strings first, because they are the most common.
-    if let members = try? decoder.container(keyedBy: Name.self) {
+    if let members = try? decoder.container(keyedBy: NameKey.self) {
       var map: [String: Value] = [:]
       for name in members.allKeys {
         map[name.stringValue] = try members.decode(CodableValue.self, forKey: name).value
@@ -60,12 +61,5 @@ private struct CodableValue: Codable {
     case .list(let elements), .set(let elements): try container.encode(elements.map(CodableValue.init))
     case .map(let members): try container.encode(members.mapValues(CodableValue.init))
     }
-  }
-
-  private struct Name: CodingKey {
-    let stringValue: String
-    var intValue: Int? { nil }
-    init(stringValue: String) { self.stringValue = stringValue }
-    init?(intValue: Int) { nil }
   }
 }

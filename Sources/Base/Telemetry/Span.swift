@@ -39,9 +39,11 @@ public enum SpanStatus: Hashable, Sendable {
 /// The value of an attribute.
 public enum AttributeValue: Hashable, Sendable {
   case integer(Int64)
+  case number(Double)
   case text(StaticText)
   case flag(Bool)
-  /// An attribute value that refers to a host. It is exported as the host's name.
+  /// An attribute value that refers to a host. It is exported as the host's name, or as a list of
+  /// names if the attribute is set to several hosts.
   case host(NodeID)
 }
 

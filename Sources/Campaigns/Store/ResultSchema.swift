@@ -174,8 +174,7 @@ extension ResultSchema {
           ("build", .text),
           ("first_seed", .count), ("last_seed", .count),
         ]
-      ),
-      ("points", [("set_id", .count), ("point", .count), ("settings", .text), ("command", .text)]),
+      ), ("points", [("set_id", .count), ("point", .count), ("settings", .text), ("command", .text)]),
       (
         "runs",
         [

@@ -310,8 +310,7 @@ extension ResultSet {
   package func deleteUnfinishedRuns(_ set: Int64) throws(ResultError) -> Int {
     try write { database in
       try database.execute(
-        "DELETE FROM runs WHERE set_id = ? AND verdict IN ('crashed', 'hung', 'out_of_memory')",
-        [set])
+        "DELETE FROM runs WHERE set_id = ? AND verdict IN ('crashed', 'hung', 'out_of_memory')", [set])
       return database.changes
     }
   }

@@ -68,8 +68,7 @@ final class ScenarioTrials {
       baseline.scenario, in: URL(fileURLWithPath: path).deletingLastPathComponent().path)
     let command = Invocation.command([stored.ledger.command, path])
     let plan = PlannedSet(
-      scenario: name, path: path, text: "\(text)# \(identity)\n",
-      version: Version.current,
+      scenario: name, path: path, text: "\(text)# \(identity)\n", version: Version.current,
       // Nodes that are written in Swift are part of this executable.
       build: Version.isExact ? Version.commit : Version.build, seeds: 0...0,
       points: points.map { .init(settings: $0, command: command) })

@@ -37,8 +37,7 @@ package enum HistorySubject {
     let sample = try reader.sample()
     let signs: KeyValuePairs = [
       "transfer": "bank", "acquire": "lock", "enqueue": "queue", "generate": "unique-ids", "poll": "kafka",
-      "send": "kafka",
-      "echo": "echo", "watch": "watch", "broadcast": "broadcast", "txn": "list-append",
+      "send": "kafka", "echo": "echo", "watch": "watch", "broadcast": "broadcast", "txn": "list-append",
     ]
     let functions = Set(
       sample.map { $0.function.isEmpty && $0.value.list?.first?.list != nil ? "txn" : $0.function })

@@ -142,6 +142,7 @@ package struct Run: Sendable {
         }
         let isTooCostly = overrun.flatMap { run.costLimit?.knownOverruns.contains($0) } ?? false
         guard stop != .budget || simulation.events >= run.budget || isTooCostly else { continue }
+        simulation.endSpans()
         var result = run.result(simulation, stop, checkpoints: tape.checkpoints) {
           progress(Progress(checkpoint))
         }

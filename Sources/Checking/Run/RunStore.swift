@@ -9,18 +9,17 @@ package struct RunStore: Sendable {
   /// Creates a store in `root`, a directory that must exist or be creatable.
   package init(root: String) { self.root = root }
 
-  /// The name and contents of an output file to write.
+  /// An output file. Its contents are produced piece by piece, so that a large file is never in memory as a whole.
   package struct File: Sendable {
     package let name: String
-    package let bytes: [UInt8]
+    package let write: @Sendable (_ emit: ([UInt8]) -> Void) -> Void
 
-    package init(_ name: String, _ bytes: [UInt8]) {
+    package init(_ name: String, write: @escaping @Sendable (_ emit: ([UInt8]) -> Void) -> Void) {
       self.name = name
-      self.bytes = bytes
+      self.write = write
     }
 
-    /// The compressed file, with `.gz` appended to its name.
-    package var gzipped: File { File(name + ".gz", Gzip.compressed(bytes)) }
+    package init(_ name: String, _ bytes: [UInt8]) { self.init(name) { $0(bytes) } }
   }
 
   /// A file or directory could not be written.
@@ -48,13 +47,13 @@ package struct RunStore: Sendable {
 
   /// The subdirectory of a run for the files that its tests wrote.
   package static let writtenDirectory = "written"
+  /// The number of bytes of a file that are written at once.
+  private static let blockSize = 4_000_000
   /// The names of the files that runs write, without `.gz`.
   private static let ownNames: Set = [
     "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
-    TapeFile.name,
-    "scenario.yaml",
-    "linearizability.json", "linearizability.txt", "anomaly.json", "anomaly.txt", "report.html", "output.log",
-    writtenDirectory,
+    TapeFile.name, "scenario.yaml", "linearizability.json", "linearizability.txt", "anomaly.json", "anomaly.txt",
+    "report.html", "output.log", writtenDirectory,
   ]
 
   private static func isOwn(_ name: String) -> Bool {
@@ -64,9 +63,11 @@ package struct RunStore: Sendable {
   /// Writes a run's files into a temporary directory, which is then renamed. The files of an earlier run with the same
   /// seed and digest are replaced.
   ///
-  /// - Parameter keepsOthers: whether other files in the directory of that run are kept.
+  /// - Parameters:
+  ///   - keepsOthers: whether other files in the directory of that run are kept.
+  ///   - gzips: whether to compress all files except HTML; nil to compress those that are larger than a block.
   package func write(
-    _ files: [File], scenario: String, seed: UInt64, digest: String, keepsOthers: Bool = true
+    _ files: [File], scenario: String, seed: UInt64, digest: String, keepsOthers: Bool = true, gzips: Bool? = false
   ) throws(WriteError) -> String {
     let destination = directory(scenario: scenario, seed: seed, digest: digest)
     let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
@@ -78,7 +79,7 @@ package struct RunStore: Sendable {
     if !FileManager.default.fileExists(atPath: destination) { _ = rename(old, destination) }
     do {
       try makeDirectory(partial)
-      for file in files { try write(file, into: partial) }
+      for file in files { try write(file, into: partial, gzips: file.name.hasSuffix(".html") ? false : gzips) }
       if keepsOthers { try keepOthers(from: destination, in: partial, files) }
       try replace(destination, with: partial, old: old)
     } catch {
@@ -88,15 +89,36 @@ package struct RunStore: Sendable {
     return destination
   }
 
-  private func write(_ file: File, into directory: String) throws(WriteError) {
-    let path = "\(directory)/\(file.name)"
-    let url = URL(fileURLWithPath: path)
+  private func write(_ file: File, into directory: String, gzips: Bool?) throws(WriteError) {
+    let url = URL(fileURLWithPath: "\(directory)/\(file.name)")
+    var block: [UInt8] = []
+    var output: FileHandle?
+    var compresses = gzips ?? false
+    // Concatenated gzip files are a valid gzip file (RFC 1952, section 2.2).
+    func flush() throws {
+      if output == nil {
+        let target = compresses ? url.appendingPathExtension("gz") : url
+        try Data().write(to: target)
+        output = try FileHandle(forWritingTo: target)
+      }
+      try output?.write(contentsOf: compresses ? Gzip.compressed(block) : block)
+    }
     do {
       try FileManager.default.createDirectory(
         at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
-      try Data(file.bytes).write(to: url)
+      var progress = Result<Void, any Error>.success(())
+      file.write { bytes in
+        block += bytes
+        guard block.count > Self.blockSize else { return }
+        compresses = gzips ?? true
+        progress = progress.flatMap { Result(catching: flush) }
+        block.removeAll(keepingCapacity: true)
+      }
+      try progress.get()
+      try flush()
+      try output?.close()
     } catch {
-      throw failure(path, "cannot write the file")
+      throw failure(url.path, "cannot write the file")
     }
   }
 

@@ -1,7 +1,9 @@
 import FaultlineConfiguration
+import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineSystem
 import Foundation
 
 /// Reads and writes `tape.jsonl`: a header line, one line per pinned choice, one line per checkpoint, and an end
@@ -28,17 +30,7 @@ package enum TapeFile {
       + "\"digest\":\"\(checkpoint.digest.hexadecimal)\"}\n"
   }
 
-  private static func quoted(_ text: String) -> String {
-    var result = "\""
-    for scalar in text.unicodeScalars {
-      switch scalar {
-      case "\"", "\\": result += "\\\(scalar)"
-      case "\0"..."\u{1F}": result += "\\u00" + (scalar.value < 16 ? "0" : "") + String(scalar.value, radix: 16)
-      default: result.unicodeScalars.append(scalar)
-      }
-    }
-    return result + "\""
-  }
+  private static func quoted(_ text: String) -> String { Value.text(text).json }
 
   // MARK: Reading
 

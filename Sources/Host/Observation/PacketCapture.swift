@@ -57,8 +57,7 @@ package enum PacketCapture {
     let size = 20 + content.count
     let parts: [[UInt8]] = [
       bytes(seconds, 4), bytes(nanoseconds, 4), bytes(size, 4), bytes(size, 4), [0x45, packet.typeOfService],
-      bytes(size, 2),
-      [0, 0, 0x40, 0, packet.timeToLive, ipProtocol, 0, 0], bytes(packet.source.ip, 4),
+      bytes(size, 2), [0, 0, 0x40, 0, packet.timeToLive, ipProtocol, 0, 0], bytes(packet.source.ip, 4),
       bytes(packet.destination.ip, 4), content,
     ]
     return parts.flatMap(\.self)

@@ -36,8 +36,7 @@ package struct MachineImage: Hashable, Sendable {
   static let assertionDirectory = "/run/assertions"
   package static let environment = [
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingDirectory,
-    "USER": "faultline",
-    "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionDirectory,
+    "USER": "faultline", "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionDirectory,
     "ANTITHESIS_SDK_LOCAL_OUTPUT": assertionDirectory + "/sdk.jsonl",
   ]
 

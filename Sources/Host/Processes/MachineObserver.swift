@@ -113,8 +113,7 @@ package final class MachineObserver {
         let found = MachineObserver.at($0).functions(in: String(cString: $1!)).prefix($3)
         $2!.update(from: Array(found), count: found.count)
         return found.count
-      },
-      on_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) },
+      }, on_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) },
       find_probes: { MachineObserver.at($0).probes?.probes(in: String(cString: $1!)) ?? vt_probes() },
       on_probe: { MachineObserver.at($0).take($1!.pointee) })
   }

@@ -215,15 +215,13 @@ package struct RecentOutput: Sendable {
     (
       #"(?i)\b(be|as|needs?|requires?) (root|superuser)|operation not permitted|\b(set(res|re|e)?[ug]id|chown)\b"#,
       "no root", "Programs run as an unprivileged user, and cannot become root or another user"
-    ),
-    (#"(?i)\b(cuda|gpu|nvidia)|/dev/dri"#, "no GPU", "A node has no GPU"),
+    ), (#"(?i)\b(cuda|gpu|nvidia)|/dev/dri"#, "no GPU", "A node has no GPU"),
     (#"(?i)(certificate|x509).*not yet valid"#, "the date", "A run starts at the date in `clocks.start`"),
     (#"(?i)no space left on device"#, "4 GiB of files", "A node can store at most 4 GiB of files"),
     (
       #"(?i)function not implemented|\bENOSYS\b"#, "system calls",
       "Some system calls are not supported on virtual time"
-    ),
-    (#"(?i)read-only file system"#, nil, "Host files are read-only; a node stores its own files in /data"),
+    ), (#"(?i)read-only file system"#, nil, "Host files are read-only; a node stores its own files in /data"),
     (
       #"(?i)/scenario/.*permission denied|permission denied.*/scenario/"#, geteuid() == 0 ? "no root" : nil,
       "Programs run as an unprivileged user, who needs read access to the scenario's files"

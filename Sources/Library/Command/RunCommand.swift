@@ -70,7 +70,7 @@ package struct RunCommand: AsyncParsableCommand {
   @Flag(
     inversion: .prefixedNo,
     help:
-      "Whether to gzip artifacts other than report.html. By default, they are compressed as needed to fit in 10 MB."
+      "Whether to gzip artifacts other than report.html. By default, those above 4 MB are compressed."
   )
   var gzip: Bool?
 
@@ -140,7 +140,7 @@ package struct RunCommand: AsyncParsableCommand {
       if suite != nil, !CommandResolver.exists(junit) { try OutputFile.write([], to: junit) }
     }
     Interruption.listen()
-    FreedMemory.keepForNextRun()
+    if count > 1 { FreedMemory.keepForNextRun() }
     if seed == nil, seeds == nil { try runner.chooseSeedsOfFindings() }
     if twice { try runner.recordDigests() }
     let printer = RunPrinter(

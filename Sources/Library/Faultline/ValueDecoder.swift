@@ -1,3 +1,5 @@
+import FaultlinePrimitives
+
 /// Decodes the output of `ValueEncoder`. Corrupt input throws an error and never traps.
 package struct ValueDecoder: Decoder {
   package static func decode<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
@@ -190,7 +192,7 @@ private struct MapReader<Key: CodingKey>: KeyedDecodingContainerProtocol {
   func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
     try value(key).unkeyedContainer()
   }
-  func superDecoder() throws -> any Decoder { try value(SuperKey()) }
+  func superDecoder() throws -> any Decoder { try value("super" as NameKey) }
   func superDecoder(forKey key: Key) throws -> any Decoder { try value(key) }
 }
 

@@ -1,3 +1,5 @@
+import FaultlinePrimitives
+
 /// Encodes values as CBOR (RFC 8949), a compact format that other tools can read. The encoding is deterministic:
 /// dictionaries and sets are sorted by their encoded bytes.
 ///
@@ -191,7 +193,7 @@ private struct MapWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
     next(key).container(keyedBy: type)
   }
   func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { next(key).unkeyedContainer() }
-  func superEncoder() -> any Encoder { next(SuperKey()) }
+  func superEncoder() -> any Encoder { next("super" as NameKey) }
   func superEncoder(forKey key: Key) -> any Encoder { next(key) }
 }
 
@@ -219,13 +221,4 @@ private struct ListWriter: UnkeyedEncodingContainer {
   }
   mutating func nestedUnkeyedContainer() -> any UnkeyedEncodingContainer { next().unkeyedContainer() }
   mutating func superEncoder() -> any Encoder { next() }
-}
-
-/// The key under which a class encodes its superclass.
-struct SuperKey: CodingKey {
-  var stringValue: String { "super" }
-  var intValue: Int? { nil }
-  init() {}
-  init?(stringValue: String) {}
-  init?(intValue: Int) { nil }
 }

@@ -31,8 +31,7 @@ extension ManagedSystem {
     sensors: [
       Sensor(.validity, "validity", .expiryNear), Sensor(.attestation, "attestation", .revocation),
       Sensor(.trust, "trust", .trustViolation),
-    ],
-    remediations: [.quarantine, .renew, .reattest, .revoke],
+    ], remediations: [.quarantine, .renew, .reattest, .revoke],
     playbook: [
       Entry(.expiryNear, [.renew, .reattest]), Entry(.revocation, [.reattest]),
       Entry(.trustViolation, [.revoke, .quarantine]),

@@ -3,8 +3,7 @@ import FaultlineScenarios
 extension IdentitySettings {
   package static let measures: [Scenario.Measure] = [
     .messagesRefused, .wronglyRefused, .wronglyAccepted, .lockoutTime, .exposureTime, .svidRenewals, .renewalTime,
-    .renewalPeak,
-    .revocations, .reattestations, .peerQuarantines,
+    .renewalPeak, .revocations, .reattestations, .peerQuarantines,
   ]
 }
 

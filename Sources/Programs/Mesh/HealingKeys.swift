@@ -80,8 +80,7 @@ extension HealingSettings {
         })
       Key<HealingSettings>.policy(
         among: PolicyCatalog.all + [.oracle], permanent: [.throttle, .degrade, .scaleUp],
-        documented: "`none`, `guarded`, `experience`, `oracle`, `{always: [throttle]}`",
-        \.loop.policy, \.command)
+        documented: "`none`, `guarded`, `experience`, `oracle`, `{always: [throttle]}`", \.loop.policy, \.command)
       Key(
         "decision_latency", \.loop.decisionLatency, .duration(upTo: .seconds(86_400)),
         "The virtual time that each policy decision takes. Does not apply to `none`.")
@@ -204,8 +203,7 @@ extension Format<Intervals> {
           if let field = fields.optional(mode) { times[index] = try time.read(field) }
         }
         return Intervals(times: times)
-      },
-      write: { Tree.map(Array(zip(Intervals.modes, $0.times.map(Tree.duration)))) },
+      }, write: { Tree.map(Array(zip(Intervals.modes, $0.times.map(Tree.duration)))) },
       schema: [
         "anyOf": [
           time.schema, ScenarioSchema.map("The interval in each mode.", Intervals.modes.map { ($0, time.schema) }),

@@ -118,8 +118,7 @@ extension MeshSettings: ProgramSettings {
       .thrash, .incidentsOpen, .staleExperience, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
       .falseDeathsAtHealthy, .remediations, .remediationsPerIncident, .repeatedRemediations, .alerts, .timeToAlert,
       .degradedAnswers, .responseTime, .spareTime, .utility, .harm, .benefit, .utilityLost, .leaderChanges,
-      .elections, .electionTime, .splitVote, .failoverTime, .membershipChanges,
-      .membershipChangesOpen,
+      .elections, .electionTime, .splitVote, .failoverTime, .membershipChanges, .membershipChangesOpen,
     ])
 
   package var additionalRoles: [ProgramTraits.Role] {

@@ -128,7 +128,7 @@ extension Mesh {
     default: break
     }
     let knowledge = trace.incidents.record(
-      report, mode: healing.loop.mode, at: now, &effects.telemetry)
+      report, of: healing.loop.system, mode: healing.loop.mode, at: now, &effects.telemetry)
     guard let knowledge, linkMonitor.hasLinks else { return }
     let peers = neighbors.enumerated().filter { linkMonitor.isUp($0.offset) }.map(\.element)
     let replica = healing.experienceReplica

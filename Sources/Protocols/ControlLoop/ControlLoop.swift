@@ -10,6 +10,7 @@ import FaultlinePrimitives
 public struct ControlLoop<Planner: Planning>: Sendable {
   public let id: NodeID
   let shared: Boxed<LoopSettings>
+  package var system: ManagedSystem { shared.value.system }
   public internal(set) var mode = Mode.healthy
   /// The open incidents, in ascending order of IDs.
   public internal(set) var incidents: [Incident] = []

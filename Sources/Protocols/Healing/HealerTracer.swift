@@ -41,7 +41,7 @@ package struct HealerTracer: Sendable {
   ) -> SpanKey? {
     switch output {
     case .report(let report):
-      return record(report, mode: healer.loop.mode, at: now, &telemetry)
+      return record(report, of: healer.loop.system, mode: healer.loop.mode, at: now, &telemetry)
     case .refused(let decision, _, let id):
       recordPlan(decision.remediation, in: id, .error("refused"), &telemetry)
       telemetry.append(.add(SeriesKey(.mapekRefusals, decision.remediation.label)))
@@ -51,12 +51,14 @@ package struct HealerTracer: Sendable {
   }
 
   /// Records a report, and returns the span of the Knowledge phase if there is one.
-  package mutating func record(_ report: Report, mode: Mode, at now: Instant, _ telemetry: inout TelemetryEffects)
+  package mutating func record(
+    _ report: Report, of system: ManagedSystem, mode: Mode, at now: Instant, _ telemetry: inout TelemetryEffects
+  )
     -> SpanKey?
   {
     startParents(of: report, &telemetry)
     incidents.record(report, loop: loop, mode: mode, at: now, &telemetry)
-    return recordPhases(of: report, &telemetry)
+    return recordPhases(of: report, system, &telemetry)
   }
 
   private mutating func startParents(of report: Report, _ telemetry: inout TelemetryEffects) {
@@ -75,15 +77,24 @@ package struct HealerTracer: Sendable {
     }
   }
 
-  private mutating func recordPhases(of report: Report, _ telemetry: inout TelemetryEffects) -> SpanKey? {
+  private mutating func recordPhases(
+    of report: Report, _ system: ManagedSystem, _ telemetry: inout TelemetryEffects
+  ) -> SpanKey? {
     switch report {
     case .diagnosed(let id, _, _):
       let phases = [start(.monitor, "monitor", of: id, &telemetry), start(.analyze, "analyze", of: id, &telemetry)]
       for phase in phases { telemetry.append(.end(phase, .ok)) }
     case .observed(let id, let symptoms):
-      guard let symptom = symptoms.first else { break }
-      telemetry.append(.annotate(span(.monitor, of: id), "mape_k.value_millionths", .integer(symptom.value)))
-      telemetry.append(.annotate(span(.monitor, of: id), "mape_k.limit_millionths", .integer(symptom.limit)))
+      guard let symptom = symptoms.first, let sensor = system[symptom.series.metric] else { break }
+      let isDuration = sensor.metric.kind == .duration
+      let samplesPerUnit = isDuration ? 1e9 : 1e6
+      let unit = isDuration ? "s" : sensor.unit.isEmpty ? "1" : sensor.unit
+      let attributes: KeyValuePairs<StaticText, AttributeValue> = [
+        "mape_k.sensor": .text(StaticText(keeping: sensor.name)), "mape_k.unit": .text(StaticText(keeping: unit)),
+        "mape_k.value": .number(Double(symptom.value) / samplesPerUnit),
+        "mape_k.limit": .number(Double(symptom.limit) / samplesPerUnit),
+      ]
+      for (name, value) in attributes { telemetry.append(.annotate(span(.monitor, of: id), name, value)) }
     case .ended(let ticket, let remediation, let subject, _, let id):
       telemetry.append(.end(span(.execute, of: id), .ok))
       if activeRemediation?.span == IncidentTracer.span(of: ticket, remediation, on: subject, loop: loop) {

@@ -196,7 +196,8 @@ import FaultlineTelemetry
   package mutating func steppedDown(_ raft: Raft, _ telemetry: inout TelemetryEffects) {
     telemetry.end(&election, .error("lost"))
     telemetry.end(&transfer, .ok)
-    telemetry.end(&change, raft.isMembershipSettled ? .ok : .error("stepped down"))
+    endSettledChange(raft, &telemetry)
+    telemetry.end(&change, .error("stepped down"))
     for member in peers.indices {
       endReplication(upTo: .max, to: NodeID(UInt32(member)), .error("stepped down"), &telemetry)
     }
@@ -220,6 +221,13 @@ import FaultlineTelemetry
     telemetry.end(&change, .ok)
     telemetry.start(SpanKey(.membershipChange), parent: parent.map { .key($0) }, as: &change)
     isTraced = true
+  }
+
+  private mutating func endSettledChange(_ raft: Raft, _ telemetry: inout TelemetryEffects) {
+    guard let span = change, raft.isMembershipSettled else { return }
+    for voter in raft.configuration.voters { telemetry.append(.annotate(span, "raft.voters", .host(voter))) }
+    for node in raft.configuration.learners { telemetry.append(.annotate(span, "raft.learners", .host(node))) }
+    telemetry.end(&change, .ok)
   }
 
   package mutating func abandonedChange(_ telemetry: inout TelemetryEffects) {
@@ -249,7 +257,7 @@ import FaultlineTelemetry
       telemetry.append(.end(decisions.removeFirst(), .ok))
     }
     if let span = snapshot, raft.snapshot?.lastIndex ?? 0 >= span.number { telemetry.end(&snapshot, .ok) }
-    if change != nil, raft.isMembershipSettled { telemetry.end(&change, .ok) }
+    endSettledChange(raft, &telemetry)
     if transfer != nil, raft.referral == raft.id { telemetry.end(&transfer, .error("timed out")) }
     if let last, last.leader == nil {
       telemetry.append(.add(SeriesKey(.raftLeaderless), (now - last.at).count))

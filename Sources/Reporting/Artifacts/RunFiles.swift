@@ -13,7 +13,7 @@ extension RunStore {
   ///
   /// - Parameters:
   ///   - rendersReport: whether to render an HTML report.
-  ///   - gzips: whether to compress all files except the HTML report; nil to compress only if the run is large.
+  ///   - gzips: whether to compress all files except the HTML report; nil to compress only large ones.
   ///   - omitted: the names of files that are not stored.
   ///   - shouldContinue: called periodically while the report is rendered.
   /// - Throws: `Run.Interrupted` if `shouldContinue` returned false.
@@ -26,23 +26,11 @@ extension RunStore {
     summary.machine = summary.machine ?? result.startedFiles.map(HostEnvironment.init(hashing:))
     let files = File.all(result, summary) + more
     let report = rendersReport ? [try HTMLReportFile.file(result, files, while: shouldContinue)] : []
-    var stored = files.filter { !omitted.contains($0.name) }
-    for index in stored.indices.sorted(by: { stored[$0].bytes.count > stored[$1].bytes.count }) {
-      let isTooLarge = (stored + report).reduce(0) { $0 + $1.bytes.count } > Self.compressionThreshold
-      if gzips ?? (isTooLarge && stored[index].bytes.count > Self.minCompressedFileSize) {
-        stored[index] = stored[index].gzipped
-      }
-    }
     // An untrusted project can predict the directory's name, and ship files that `replay` and `report` would find there.
     return try write(
-      stored + report, scenario: summary.scenario, seed: summary.seed, digest: summary.digest,
-      keepsOthers: result.scenario.privileges == nil)
+      files.filter { !omitted.contains($0.name) } + report, scenario: summary.scenario, seed: summary.seed,
+      digest: summary.digest, keepsOthers: result.scenario.privileges == nil, gzips: gzips)
   }
-
-  /// The total size of a run's files, in bytes, above which they are compressed.
-  private static let compressionThreshold = 10_000_000
-  /// The minimum size in bytes of a file that is worth compressing.
-  private static let minCompressedFileSize = 500_000
 }
 
 extension RunResult {
@@ -77,10 +65,10 @@ extension RunStore.File {
     }
     return [
       RunStore.File("summary.json", summary.summaryJSON()),
-      RunStore.File("history.jsonl", HistoryLines.lines(recording)),
-      RunStore.File(OTLPTrace.name, OTLPTrace.lines(telemetry)),
-      RunStore.File(OTLPMetrics.name, OTLPMetrics.lines(telemetry)),
-      RunStore.File(OpenMetricsText.name, OpenMetricsText.file(telemetry)),
+      RunStore.File("history.jsonl") { HistoryLines.write(recording, to: $0) },
+      RunStore.File(OTLPTrace.name) { OTLPTrace.write(telemetry, to: $0) },
+      RunStore.File(OTLPMetrics.name) { OTLPMetrics.write(telemetry, to: $0) },
+      RunStore.File(OpenMetricsText.name) { OpenMetricsText.write(telemetry, to: $0) },
       RunStore.File(
         "ledger.json",
         JSONText.document(
@@ -121,7 +109,7 @@ package enum HTMLReportFile {
   ) throws -> RunStore.File {
     let record = try RunRecord(
       files: { name in
-        files.first { $0.name == name }.map { .success($0.bytes) }
+        files.first { $0.name == name }.map { .success(collected($0.write)) }
           ?? .failure(.init("the run did not write this file"))
       }, trace: trace)
     return RunStore.File(name, RunPage(record, compressed: Gzip.compressed).bytes)

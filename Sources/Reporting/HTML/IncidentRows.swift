@@ -57,8 +57,7 @@ struct IncidentRows {
         Bar(
           from: time.lowerBound, until: time.upperBound, row: row ?? Self.maxRows - 1,
           kind: isResolved ? "incident resolved" : "incident", label: row == nil ? "" : label,
-          title: incident.sentence,
-          marks: Self.marks(incident, during: time, summary.group)))
+          title: incident.sentence, marks: Self.marks(incident, during: time, summary.group)))
     }
   }
 

@@ -7,10 +7,9 @@ import FaultlineNode
 /// `time_ns` counts from the start of the run. `type` is `invoke`, `ok`, `fail` or `info`, as in Jepsen. Arguments and
 /// results follow as members with their own names.
 package enum HistoryLines {
-  package static func lines(_ recording: Recording) -> [UInt8] {
-    var json = JSONText()
+  package static func write(_ recording: Recording, to emit: ([UInt8]) -> Void) {
     for event in recording.history {
-      json.object { json in
+      let line = JSONText.document { json in
         json.member("time_ns", event.at.nanoseconds)
         json.member("process", recording.processes[event.process])
         json.member("type", type(event.kind))
@@ -18,9 +17,8 @@ package enum HistoryLines {
         json.member("operation", event.operation)
         for field in event.fields { write(&json, field) }
       }
-      json.newline()
+      emit(line)
     }
-    return json.bytes
   }
 
   private static func type(_ kind: HistoryEvent.Kind) -> String {

@@ -404,8 +404,7 @@ extension HuntReport.Tested {
       (
         ["fault", "target", "injected", "had an effect"],
         faults.map { [$0.kind, $0.target, "\($0.injected)", "\($0.effective)"] }
-      ),
-      (["assertion", "runs that reached it"], rows(assertions)), (["rare event", "runs"], rows(rareEvents)),
+      ), (["assertion", "runs that reached it"], rows(assertions)), (["rare event", "runs"], rows(rareEvents)),
       (["reason for an inconclusive result", "runs"], rows(inconclusive)),
     ].filter { !$0.1.isEmpty }
   }

@@ -26,10 +26,7 @@ package struct JSONText: Sendable {
   private var first = true
   private var afterKey = false
 
-  package init(_ layout: Layout = .line, reserving bytes: Int = 0) {
-    self.layout = layout
-    text.reserve(bytes)
-  }
+  package init(_ layout: Layout = .line) { self.layout = layout }
 
   package var bytes: [UInt8] { text.bytes }
 

@@ -7,15 +7,14 @@ import FaultlineTelemetry
 package enum OTLPMetrics {
   package static let name = "metrics.otlp.jsonl"
 
-  package static func lines(_ source: TelemetrySource) -> [UInt8] {
+  package static func write(_ source: TelemetrySource, to emit: ([UInt8]) -> Void) {
     let metrics = source.recording.metrics
-    var json = JSONText(reserving: metrics.series.count * metrics.times.count * 400)
     for series in metrics.sorted {
       var labels = JSONText()
       labels.array { json in for (name, value) in source.labels(of: series) { json.attribute(name, value) } }
       let isScaled = series.metric.isInBillionths
       for start in stride(from: 0, to: metrics.times.count, by: TelemetrySource.itemsPerLine) {
-        source.line(of: "Metrics", process: series.process, into: &json) { json in
+        let line = source.line(of: "Metrics", process: series.process) { json in
           write(series, samples: Array(metrics.times.indices[start...].prefix(TelemetrySource.itemsPerLine)), &json)
           { json, sample in
             json.member("attributes", labels)
@@ -26,22 +25,22 @@ package enum OTLPMetrics {
             if isScaled { json.member("asDouble", billionths: value) } else { json.member("asInt", quoted: value) }
           }
         }
+        emit(line)
       }
     }
-    for (series, times) in source.scraped { write(series, at: times, source, &json) }
-    return json.bytes
+    for (series, times) in source.scraped { emit(lines(of: series, at: times, source)) }
   }
 
-  /// Writes a series that was scraped from a server. The series is exported as a gauge without a unit, so that
+  /// Serializes a series that was scraped from a server. The series is exported as a gauge without a unit, so that
   /// backends do not add a suffix to its name.
-  private static func write(
-    _ series: ExportedTelemetry.Series, at times: [Instant], _ source: TelemetrySource, _ json: inout JSONText
-  ) {
+  private static func lines(of series: ExportedTelemetry.Series, at times: [Instant], _ source: TelemetrySource)
+    -> [UInt8]
+  {
     var labels = JSONText()
     labels.array { json in for (name, value) in source.labels(of: series) { json.attribute(name, value) } }
     let samples = series.values.indices.filter { series.values[$0].isFinite }
-    for start in stride(from: 0, to: samples.count, by: TelemetrySource.itemsPerLine) {
-      source.line(of: "Metrics", process: series.process, job: series.job, into: &json) { json in
+    return stride(from: 0, to: samples.count, by: TelemetrySource.itemsPerLine).flatMap { start in
+      source.line(of: "Metrics", process: series.process, job: series.job) { json in
         json.object { json in
           json.member("name", series.name)
           json.object("gauge") { json in

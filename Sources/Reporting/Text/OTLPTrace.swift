@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
@@ -9,6 +10,7 @@ package final class OTLPTrace {
 
   private let processes: [String]
   private let settings: TelemetrySettings
+  private let faults: [FaultRecord]
   /// The annotations of each span, keyed by span ID.
   private var notes = HashTable<[Traces.Note]>()
   /// The invocation and outcome events of each operation, keyed by operation number.
@@ -17,6 +19,7 @@ package final class OTLPTrace {
   private init(_ source: TelemetrySource) {
     processes = source.recording.processes
     settings = source.settings
+    faults = source.recording.faults
     operations = Dictionary(grouping: source.recording.history, by: \.operation)
     for entry in source.recording.traces.notes {
       if let slot = notes.slot(of: entry.span) {
@@ -27,23 +30,23 @@ package final class OTLPTrace {
     }
   }
 
-  package static func lines(_ source: TelemetrySource) -> [UInt8] {
+  package static func write(_ source: TelemetrySource, to emit: ([UInt8]) -> Void) {
     let spans = source.recording.traces.spans
-    guard !spans.isEmpty else { return ExportedSpans(source).lines }
+    defer { emit(ExportedSpans(source).lines) }
+    guard !spans.isEmpty else { return }
     let writer = OTLPTrace(source)
     var indices = source.recording.processes.map { _ in [Int]() }
     for (index, span) in spans.enumerated() { indices[span.context.process].append(index) }
-    var json = JSONText(reserving: spans.count * 512)
     for (process, own) in indices.enumerated() {
       for start in stride(from: 0, to: own.count, by: TelemetrySource.itemsPerLine) {
-        source.line(of: "Spans", process: process, into: &json) { json in
+        let line = source.line(of: "Spans", process: process) { json in
           for index in own[start...].prefix(TelemetrySource.itemsPerLine) {
             json.object { writer.write(spans[index], &$0) }
           }
         }
+        emit(line)
       }
     }
-    return json.bytes + ExportedSpans(source).lines
   }
 
   private func write(_ span: Span, _ json: inout JSONText) {
@@ -60,6 +63,7 @@ package final class OTLPTrace {
       writeAttributes(of: span, type, &json)
       for event in events { writeAttributes(of: event, &json) }
       writeAttributes(notes, &json)
+      if span.key.type == .incident { writeFaults(behind: span, notes, &json) }
     }
     if !notes.isEmpty { writeEventsAndLinks(notes, at: span.end, &json) }
     if case .ok = span.status { json.elements { $0.append(#""status":{"code":1}"#) } }
@@ -142,8 +146,30 @@ package final class OTLPTrace {
   private func writeAttributes(_ notes: [Traces.Note], _ json: inout JSONText) {
     for case (let place, .attribute(let name, let value)) in notes.enumerated() {
       let isReplaced = notes[(place + 1)...].contains { if case .attribute(name, _) = $0 { true } else { false } }
-      if !isReplaced { write(name, value, &json) }
+      guard !isReplaced else { continue }
+      if case .host = value, case let hosts = hosts(named: name, in: notes), hosts.count > 1 {
+        json.attribute(name.description, hosts.distinct.map(self.name).joined(separator: ","))
+      } else {
+        write(name, value, &json)
+      }
     }
+  }
+
+  private func hosts(named name: StaticText, in notes: [Traces.Note]) -> [NodeID] {
+    notes.compactMap { if case .attribute(name, .host(let host)) = $0 { host } else { nil } }
+  }
+
+  private func name(of host: NodeID) -> String { host.index < processes.count ? processes[host.index] : host.name }
+
+  /// Names the faults that are active when an incident begins: those on its subject, or else all of them.
+  private func writeFaults(behind incident: Span, _ notes: [Traces.Note], _ json: inout JSONText) {
+    let subject = hosts(named: "mape_k.subject", in: notes)
+    let active = faults.flatMap { fault in
+      fault.occurrences.filter { $0.from <= incident.start && incident.start <= $0.until ?? incident.start }
+        .map { (name: fault.name, isOnSubject: $0.hosts.contains(where: subject.contains)) }
+    }
+    let names = (active.contains(where: \.isOnSubject) ? active.filter(\.isOnSubject) : active).map(\.name)
+    if !names.isEmpty { json.attribute("faultline.fault", names.distinct.joined(separator: "; ")) }
   }
 
   /// Writes one attribute. `name` must not need JSON escaping.
@@ -156,13 +182,14 @@ package final class OTLPTrace {
         text.append(#"","value":{"stringValue":"#)
         text.append(quoted: value.bytes)
       case .host(let host):
-        var name = host.index < processes.count ? processes[host.index] : host.name
+        var name = self.name(of: host)
         text.append(#"","value":{"stringValue":"#)
         name.withUTF8 { text.append(quoted: $0) }
       case .integer(let integer):
         text.append(#"","value":{"intValue":""#)
         text.append(decimal: integer)
         text.append("\"")
+      case .number(let number): text.append(text: #"","value":{"doubleValue":\#(number)"#)
       case .flag(let flag): text.append(flag ? #"","value":{"boolValue":true"# : #"","value":{"boolValue":false"#)
       }
       text.append("}}")

@@ -47,12 +47,11 @@ package enum OpenMetricsText {
     ]
   }
 
-  package static func file(_ source: TelemetrySource, hasTimes: Bool = true) -> [UInt8] {
+  package static func write(_ source: TelemetrySource, hasTimes: Bool = true, to emit: ([UInt8]) -> Void) {
     let metrics = source.recording.metrics
-    var text = TextBytes()
-    text.reserve(metrics.series.reduce(8) { $0 + ($1.values.count + $1.histograms.count * 19) * 180 })
     var previous: Metric?
     for series in metrics.sorted {
+      var text = TextBytes()
       if exchange(&previous, with: series.metric) != series.metric { text.append(text: header(series.metric)) }
       let rows = rows(of: series, source)
       let prefixes = rows.map { "\($0.name){\($0.labels)} " }
@@ -70,10 +69,12 @@ package enum OpenMetricsText {
           text.append("\n")
         }
       }
+      emit(text.bytes)
     }
+    var text = TextBytes()
     writeScraped(source, &text)
     text.append("# EOF\n")
-    return text.bytes
+    emit(text.bytes)
   }
 
   /// Writes the scraped series with the metric type `unknown`, because some valid Prometheus names are not allowed

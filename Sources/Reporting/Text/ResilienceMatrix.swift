@@ -56,8 +56,7 @@ extension HuntReport {
       let hang = (isHangUnfinished ? "> " : "") + time(longestHangNs)
       let factor = amplification.map { "×\(($0 * 10).rounded() / 10)" }
       return [
-        subject, fault, "\(errors)", hang, recoveryNs.map(time) ?? "not reached", factor ?? "–",
-        result,
+        subject, fault, "\(errors)", hang, recoveryNs.map(time) ?? "not reached", factor ?? "–", result,
       ]
     }
   }

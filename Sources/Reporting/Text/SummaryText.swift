@@ -161,7 +161,9 @@ package struct TerminalReport {
       let neverWorked = summary.expectations.contains {
         [Finding.limit, Finding.liveness, Finding.service].contains($0.name) && $0.outcome == .inconclusive
       }
-      return (summary.verdict == .violation || neverWorked) && summary.faults.allSatisfy(\.occurrences.isEmpty)
+      // The summary of a run in another process has the effects of its faults, but not their occurrences.
+      let hadFaults = summary.faults.contains { $0.hadEffect || !$0.occurrences.isEmpty }
+      return (summary.verdict == .violation || neverWorked) && !hadFaults
     }
     let all = failures.flatMap(\.approximations).grouped(by: \.what).map(\.key)
     guard !all.isEmpty else { return }

@@ -96,15 +96,12 @@ package struct TelemetrySource: Sendable {
   /// Writes one line of OTLP/JSON, which is an export request with one resource and one scope.
   ///
   /// - Parameter signal: `Spans` or `Metrics`.
-  func line(
-    of signal: String, process: Int?, job: String? = nil, into json: inout JSONText,
-    _ items: (inout JSONText) -> Void
-  ) {
+  func line(of signal: String, process: Int?, job: String? = nil, _ items: (inout JSONText) -> Void) -> [UInt8] {
     func only(_ key: String, _ json: inout JSONText, _ members: (inout JSONText) -> Void) {
       json.key(text: key)
       json.array { $0.object(members) }
     }
-    json.object { json in
+    return JSONText.document { json in
       only("resource" + signal, &json) { json in
         json.object("resource") { json in
           json.array("attributes") { json in
@@ -122,7 +119,6 @@ package struct TelemetrySource: Sendable {
         }
       }
     }
-    json.newline()
   }
 }
 

@@ -7,8 +7,6 @@ package struct TextBytes: Sendable {
 
   package init() {}
 
-  package mutating func reserve(_ count: Int) { bytes.reserveCapacity(count) }
-
   package mutating func append(_ byte: UInt8) { bytes.append(byte) }
 
   package mutating func append(_ run: UnsafeBufferPointer<UInt8>) { bytes.append(contentsOf: run) }
@@ -61,4 +59,11 @@ package struct TextBytes: Sendable {
       left -= 1
     }
   }
+}
+
+/// Returns everything that `write` emits, for callers that need a file in memory.
+package func collected(_ write: (_ emit: ([UInt8]) -> Void) -> Void) -> [UInt8] {
+  var bytes: [UInt8] = []
+  write { bytes += $0 }
+  return bytes
 }

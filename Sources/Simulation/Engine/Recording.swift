@@ -81,54 +81,20 @@ import FaultlineTelemetry
       actionsFailed, connectionsForgotten, connectionsCut, responsesLost, requestsLost, lookupsAffected,
       burstOperations
 
-    @usableFromInline package var name: StaticText {
-      switch self {
-      case .processesCrashed: "processes_crashed"
+    /// The name in files and metrics.
+    @usableFromInline package var name: StaticText { Self.names[rawValue] }
+
+    private static let names = allCases.map { effect -> StaticText in
+      switch effect {
       case .recordsLost: "unsynced_records_lost"
-      case .processesPaused: "processes_paused"
-      case .inputsDelayed: "inputs_delayed"
-      case .messagesCut: "messages_cut"
-      case .messagesHeld: "messages_held"
-      case .messagesAffected: "messages_affected"
-      case .syncsAffected: "syncs_affected"
       case .recordsTorn: "unsynced_records_torn"
       case .recordsSurvived: "unsynced_records_survived"
-      case .recordsDamaged: "records_damaged"
       case .damageFound: "damaged_records_found"
-      case .disksWiped: "disks_wiped"
-      case .syncsFailed: "syncs_failed"
-      case .syncsLost: "syncs_lost"
-      case .syncsStalled: "syncs_stalled"
-      case .writesMisdirected: "writes_misdirected"
-      case .processesSlowed: "processes_slowed"
-      case .clocksChanged: "clocks_changed"
-      case .processesReconfigured: "processes_reconfigured"
-      case .commandsGiven: "commands_given"
-      case .messagesFiltered: "messages_filtered"
-      case .messagesCorrupted: "messages_corrupted"
-      case .workDelayed: "work_delayed"
       case .memoryLeaked: "bytes_leaked"
-      case .processesKilled: "processes_killed"
       case .clocksRead: "changed_clocks_read"
-      case .syncedRecordsLost: "synced_records_lost"
-      case .recordsSpared: "records_spared"
-      case .disksSpared: "disks_spared"
-      case .readingsFalsified: "readings_falsified"
       case .changesLost: "unsynced_changes_lost"
       case .hostsStopped: "idle_hosts_stopped"
-      case .serversStopped: "servers_stopped"
-      case .serversKilled: "servers_killed"
-      case .serversStarted: "servers_started"
-      case .nodesRetired: "nodes_retired"
-      case .actionsFailed: "actions_failed"
-      case .connectionsForgotten: "connections_forgotten"
-      case .connectionsCut: "connections_cut"
-      case .responsesLost: "responses_lost"
-      case .requestsLost: "requests_lost"
-      case .lookupsAffected: "lookups_affected"
-      case .burstOperations: "burst_operations"
-      case .threadsHeld: "threads_held"
-      case .callsFailed: "calls_failed"
+      default: StaticText(keeping: "\(effect)".map { $0.isUppercase ? "_\($0.lowercased())" : "\($0)" }.joined())
       }
     }
 

@@ -140,6 +140,8 @@ extension Simulation {
 
   /// Frees the trace and stops recording it.
   package mutating func dropTrace() { recorder.dropTrace() }
+  /// Ends the open spans of a finished run, which `recording()` could only do in a copy of all spans.
+  package mutating func endSpans() { telemetry.spans?.endAll(of: nil, .unfinished, at: now) }
 
   @usableFromInline mutating func recordBegin(of event: Event<P>) {
     if recorder.keepsLog {

@@ -1,3 +1,5 @@
+import FaultlinePrimitives
+
 /// A value that is encoded in a map with its name as the key. The value's own encoding therefore omits the name.
 package protocol Named: Hashable, Sendable, Codable {
   var name: String { get }
@@ -20,16 +22,6 @@ package struct ByName<Element: Named>: Hashable, Sendable, Codable {
     var object = encoder.container(keyedBy: NameKey.self)
     for element in elements { try object.encode(element, forKey: NameKey(stringValue: element.name)) }
   }
-}
-
-/// A coding key for an arbitrary string.
-struct NameKey: CodingKey, ExpressibleByStringLiteral {
-  let stringValue: String
-  var intValue: Int? { nil }
-
-  init(stringValue: String) { self.stringValue = stringValue }
-  init(stringLiteral: String) { stringValue = stringLiteral }
-  init?(intValue: Int) { nil }
 }
 
 extension Decoder {

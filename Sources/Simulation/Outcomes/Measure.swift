@@ -1,3 +1,5 @@
+import FaultlinePrimitives
+
 /// The statistics computed for each measure, in the order used by files and tables.
 package enum Statistic: String, Sendable, CaseIterable {
   case mean, p50, p90, p95, p99, max

@@ -59,7 +59,8 @@ struct CollectionTests {
     let result = try Self.run("\(operation): 50%, get: 50%", "", faults: Self.crashes, seed: 1)
     #expect(result.findings[0].outcome == .passed, "\(result.findings)")
     let model = operation == "add" ? StoreModel.set : .kv
-    let history = try HistoryLines.lines(result.recording).withUnsafeBufferPointer { bytes throws(HistoryError) in
+    let history = try collected { HistoryLines.write(result.recording, to: $0) }.withUnsafeBufferPointer {
+      bytes throws(HistoryError) in
       try History(HistoryReader(bytes, file: "history.jsonl"), .store(model))
     }
     #expect(history.operations.count > 400)

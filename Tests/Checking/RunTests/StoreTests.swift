@@ -1,3 +1,4 @@
+import FaultlineCompression
 import FaultlineRun
 import Foundation
 import Testing
@@ -26,6 +27,19 @@ struct StoreTests {
       #expect(
         try FileManager.default.contentsOfDirectory(atPath: runPath).sorted() == ["history.jsonl", "summary.json"])
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
+    }
+  }
+
+  @Test("A large file is written in blocks and compressed, and a small one is not")
+  func blocks() throws {
+    try Self.within { root in
+      let lines = (0..<3_000).map { [UInt8](repeating: UInt8($0 % 251), count: 3_000) }
+      let large = RunStore.File("trace.otlp.jsonl") { emit in lines.forEach(emit) }
+      let runPath = try RunStore(root: root).write(
+        [large, .init("ledger.json", [1])], scenario: "s", seed: 7, digest: Self.digest, gzips: nil)
+      let stored = try #require(FileManager.default.contents(atPath: "\(runPath)/trace.otlp.jsonl.gz"))
+      #expect(Gzip.decompressed(Array(stored)) == Array(lines.joined()))
+      #expect(FileManager.default.contents(atPath: "\(runPath)/ledger.json") == Data([1]))
     }
   }
 

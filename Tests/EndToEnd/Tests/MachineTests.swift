@@ -175,6 +175,15 @@ struct MachineTests {
     #expect(run.text.contains("statfs reports") == isListed, "\(run.text)")
   }
 
+  @Test("Failures of several seeds are not blamed on differences from Linux if they had faults")
+  func differencesOfSeeds() throws {
+    let workspace = try Workspace(
+      "nodes: 1, server: {command: sh /scenario/node.sh}", files: ["node.sh": "stat -f /data; sleep 3; exit 1"])
+    let options = ["--seeds", "1..2", "--set", "duration=5s", "--set", "faults=[{at: 1s, for: 1s, pause: n1}]"]
+    let result = try Tool.run(["run", "run.yaml", "--no-report"] + options, in: workspace.directory)
+    #expect(result.status == 1 && !result.text.contains("No fault was injected"), "\(result.text)")
+  }
+
   @Test("Identifiers that differ in their leading zeros are different")
   func identifiers() throws {
     let run = try ServerRun(

@@ -1,9 +1,11 @@
+import FaultlineArtifacts
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineText
 import Testing
 
 @Suite("Traces of a self-healing cluster")
@@ -58,6 +60,20 @@ struct IncidentTraceTests {
     #expect(voters.compactMap(\.process).sorted() == [0, 2, 3])
     let metrics = Set(result.recording.metrics.series.map(\.metric))
     #expect(metrics.isSuperset(of: [.mapekAnomalies, .mapekActions, .timeToDetect, .timeToRecover, .crdtSyncs]))
+  }
+
+  @Test("The exported trace names the fault, the sensor with its unit, and the new voters")
+  func attributes() throws {
+    let telemetry = try Run(scenario("[{at: 2s, crash: n2}]")).perform().telemetry
+    let text = String(decoding: collected { OTLPTrace.write(telemetry, to: $0) }, as: UTF8.self)
+    let expected = [
+      "faultline.fault": "crash n2 at 2s", "mape_k.sensor": "silence", "mape_k.unit": "s",
+      "raft.voters": "n1,n3,n4",
+    ]
+    for (key, value) in expected {
+      #expect(text.contains(#""\#(key)","value":{"stringValue":"\#(value)"}"#), "\(key)")
+    }
+    #expect(text.contains(#""mape_k.limit","value":{"doubleValue":2.0}"#))
   }
 
   @Test("The trace of a leadership transfer has the election, and the new leader's work on the same node")

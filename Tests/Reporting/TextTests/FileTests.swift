@@ -19,7 +19,7 @@ struct FileTests {
         fields: [.init(name: "found", value: .null)]),
     ]
     #expect(
-      lines(HistoryLines.lines(recording)) == [
+      lines(collected { HistoryLines.write(recording, to: $0) }) == [
         #"{"time_ns":5,"process":"c1","type":"invoke","op":"put","operation":17,"key":"a\"\n","value":-3}"#,
         #"{"time_ns":9,"process":"c1","type":"info","op":"put","operation":17,"found":null}"#,
       ])

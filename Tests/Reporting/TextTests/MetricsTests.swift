@@ -10,7 +10,7 @@ struct MetricsTests {
   private func lines(at milliseconds: [Int64], _ series: SampledMetrics.Series...) -> [String] {
     var recording = Recording(processes: ["n1", "a\"b\\c\nd🦀"])
     (recording.metrics.times, recording.metrics.series) = (milliseconds.map { .zero + .milliseconds($0) }, series)
-    return TextTests.lines(OpenMetricsText.file(Fixture.source(recording))).map {
+    return TextTests.lines(collected { OpenMetricsText.write(Fixture.source(recording), to: $0) }).map {
       $0.replacing(#",scenario="s",run="7-ab""#, with: "")
     }
   }

@@ -8,7 +8,7 @@ import Testing
 @Suite("OTLP/JSON lines")
 struct TraceTests {
   private var recording = Recording(processes: ["n1", "<script>\"\n🦀", "idle"])
-  private var lines: [String] { TextTests.lines(OTLPTrace.lines(Fixture.source(recording))) }
+  private var lines: [String] { TextTests.lines(collected { OTLPTrace.write(Fixture.source(recording), to: $0) }) }
 
   private mutating func add(
     _ id: UInt64, parent: UInt64 = 0, process: Int = 0, _ status: SpanStatus, _ notes: Traces.Note...

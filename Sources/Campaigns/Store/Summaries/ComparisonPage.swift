@@ -45,8 +45,7 @@ package struct ComparisonPage {
     html.element("section id=\"verdicts\"") { html in
       html.element("h2", "Seeds with a changed verdict")
       html.table(
-        headers: ["", "pairs", "fail now", "pass now", "p-value", "first new failure"],
-        numbers: [1, 2, 3, 4],
+        headers: ["", "pairs", "fail now", "pass now", "p-value", "first new failure"], numbers: [1, 2, 3, 4],
         rows: changed.map { verdicts in
           [
             .text(Self.pointName(verdicts.scenario, verdicts.settings)), .text("\(verdicts.pairs)"),

@@ -127,8 +127,7 @@ extension TerminalReport {
             ComparisonText.probability(difference.sign), ComparisonText.probability(difference.adjusted),
           ]
         )
-      },
-      columns: ["before", "after", "", "mean diff.", "95 %", "median diff.", "p sign", "p Wilcoxon"],
+      }, columns: ["before", "after", "", "mean diff.", "95 %", "median diff.", "p sign", "p Wilcoxon"],
       optionalColumns: [5, 6, 4, 7])
   }
 }

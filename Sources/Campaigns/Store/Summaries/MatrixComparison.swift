@@ -29,8 +29,7 @@ package struct MatrixComparison: Encodable {
     Measure(name: "longest_hang", isDuration: true, minChange: 1e8) { Double($0.longestHangNs) },
     Measure(name: "recovery_time", isDuration: true, minChange: 1e8) {
       $0.recoveryNs.map(Double.init) ?? .infinity
-    },
-    Measure(name: "amplification", isDuration: false, minChange: 0.5) { $0.amplification ?? 0 },
+    }, Measure(name: "amplification", isDuration: false, minChange: 0.5) { $0.amplification ?? 0 },
   ]
 
   package let rows: [Change]

@@ -55,8 +55,7 @@ package struct SweepPage {
         rows: summary.groups.map { group in
           let pointName = [group.scenario, group.settings].filter { !$0.isEmpty }.joined(separator: ", ")
           return [
-            .text("\(group.seeds)"),
-            .lines([pointName, group.fingerprint]),
+            .text("\(group.seeds)"), .lines([pointName, group.fingerprint]),
             .command("Seed \(group.seed) \(group.sentence).", command: group.replay),
           ]
         })
@@ -119,7 +118,6 @@ package struct SweepPage {
     html.element("h3", "Expectations")
     html.table(
       headers: ["", "", "passed", "violated", "not checked", "violation rate (95 % interval)"],
-      numbers: [2, 3, 4, 5],
-      rows: rows)
+      numbers: [2, 3, 4, 5], rows: rows)
   }
 }

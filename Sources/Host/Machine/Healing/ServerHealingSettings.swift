@@ -171,8 +171,7 @@ extension Format {
           values[name] = value
         }
         return values
-      },
-      write: { Tree.map($0.sorted { $0.key < $1.key }.map { ($0.key, write($0.value)) }) },
+      }, write: { Tree.map($0.sorted { $0.key < $1.key }.map { ($0.key, write($0.value)) }) },
       schema: ["type": "object", "additionalProperties": schema])
   }
 }

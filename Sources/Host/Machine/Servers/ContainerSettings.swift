@@ -70,8 +70,7 @@ extension Format<[Volume]> {
     write: { volumes in
       Tree.list(
         volumes.map { $0.content == nil ? Tree.string($0.text) : Volume.fileKeys.format.write($0) })
-    },
-    schema: ["type": "array", "items": ["anyOf": [["type": "string"], Volume.fileKeys.schema]]])
+    }, schema: ["type": "array", "items": ["anyOf": [["type": "string"], Volume.fileKeys.schema]]])
 }
 
 extension Volume {

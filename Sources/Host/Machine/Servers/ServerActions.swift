@@ -195,8 +195,7 @@ extension OperatorAction {
         var action = section.standard
         try section.keys[0].read(field, &action)
         return action
-      },
-      write: section.format.write, schema: ["anyOf": [section.schema, section.keys[0].schema]])
+      }, write: section.format.write, schema: ["anyOf": [section.schema, section.keys[0].schema]])
   }
 
   /// Returns the format of a list of actions, such as `[stop, {run: {command: restore}}, start]`.

@@ -116,8 +116,7 @@ package struct ImageCache {
   private func copyRoot() throws -> String {
     _ = try tool(
       "tar", "-cf", "\(work)/layer", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
-      "--one-file-system",
-      "--exclude=./dev/*", "-C", source, ".")
+      "--one-file-system", "--exclude=./dev/*", "-C", source, ".")
     let text =
       #"{"architecture":"amd64","os":"linux","rootfs":{"diff_ids":["sha256:\#(try hash("\(work)/layer"))"]}}"#
     try text.write(toFile: "\(work)/config.json", atomically: false, encoding: .utf8)
@@ -192,9 +191,7 @@ package struct ImageCache {
     let isLoopback = source.hasPrefix("localhost:") || source.hasPrefix("127.0.0.1:")
     _ = try tool(
       "skopeo", "--insecure-policy=\(!CommandResolver.exists("/etc/containers/policy.json"))", "--tmpdir", work,
-      "copy",
-      "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", compression,
-      address,
+      "copy", "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", compression, address,
       "oci:\(work)/layout:image")
     // Append a newline, because only complete output lines are read.
     return try tool(

@@ -180,7 +180,6 @@ package struct Placeholders: Sendable {
         } else {
           Tree.list($0.arguments.map(Tree.string))
         }
-      },
-      schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])
+      }, schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])
   }
 }

@@ -30,8 +30,7 @@ package struct ToxiproxySettings: Hashable, Sendable {
   private static let proxies = Format<[Proxy.Settings]>(
     read: { field throws(ScenarioError) in
       try field.list("a list of proxies").map { element throws(ScenarioError) in try proxy.read(element) }
-    },
-    write: { Tree.list($0.map(proxy.format.write)) }, schema: ["type": "array", "items": proxy.schema])
+    }, write: { Tree.list($0.map(proxy.format.write)) }, schema: ["type": "array", "items": proxy.schema])
 }
 
 /// The loopback ports that other hosts must not reach through a proxy, or through a chain of proxies.

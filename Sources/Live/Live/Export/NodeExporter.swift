@@ -38,14 +38,16 @@ struct NodeExporter {
         let traces = node.telemetry.collect()
         var unsent = traces.spans.count
         var rejected = 0
-        for line in OTLPTrace.lines(await node.source(traces)).split(separator: UInt8(ascii: "\n")) {
+        let source = await node.source(traces)
+        for line in collected({ OTLPTrace.write(source, to: $0) }).split(separator: UInt8(ascii: "\n")) {
           guard let count = await send(Array(line), .traces) else { break }
           rejected += min(count, unsent)
           unsent = max(0, unsent - TelemetrySource.itemsPerLine)
         }
         node.telemetry.add(SeriesKey(.spansDropped), unsent + rejected)
         if isLast || round % 10 == 0 {
-          _ = await send(Self.merged(OTLPMetrics.lines(await node.source())), .metrics)
+          let source = await node.source()
+          _ = await send(Self.merged(collected { OTLPMetrics.write(source, to: $0) }), .metrics)
         }
         if isLast { return }
       }

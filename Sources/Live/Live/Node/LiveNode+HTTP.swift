@@ -37,8 +37,9 @@ extension LiveNode {
     on(.post, "\(Method.exchange.path)", exchangeBatch)
     on(.get, "/metrics") { [self] _, call in
       try authorize(call)
+      let source = await source()
       return Response(
-        OpenMetricsText.file(await source(), hasTimes: false),
+        collected { OpenMetricsText.write(source, hasTimes: false, to: $0) },
         "application/openmetrics-text; version=1.0.0; charset=utf-8")
     }
     on(.get, "/healthz") { [self] _, _ in

@@ -235,8 +235,7 @@ extension RaftChecker {
   }
 
   private mutating func checkStaleRequestReply(
-    _ request: Message, _ sender: Endpoint, _ effects: borrowing Effects<RaftKV>,
-    _ serverStatus: ServerStatus,
+    _ request: Message, _ sender: Endpoint, _ effects: borrowing Effects<RaftKV>, _ serverStatus: ServerStatus,
     _ step: Step
   ) {
     let isAnswered = effects.items.withElements { items in

@@ -139,8 +139,7 @@ extension RaftChecker {
   }
 
   mutating func inspectEffects(
-    _ effects: borrowing Effects<RaftKV>, _ serverStatus: ServerStatus, _ ownVersion: WireVersion,
-    _ step: Step
+    _ effects: borrowing Effects<RaftKV>, _ serverStatus: ServerStatus, _ ownVersion: WireVersion, _ step: Step
   ) -> DeferredChecks {
     var found = DeferredChecks()
     effects.items.forEachBorrowed { inspect($0, &found, serverStatus, ownVersion, step) }

@@ -3,8 +3,7 @@ import FaultlineScenarios
 
 extension RaftSettings {
   static let ownMeasures: [Scenario.Measure] = [
-    .leaderChanges, .elections, .failoverTime, .lostWrites, .electionTime,
-    .splitVote,
+    .leaderChanges, .elections, .failoverTime, .lostWrites, .electionTime, .splitVote,
     .membershipChanges, .membershipChangesOpen, .leadershipTransfers, .snapshotsTaken, .snapshotsInstalled,
     .snapshotBytes,
     .snapshotBytesSaved,
@@ -13,8 +12,7 @@ extension RaftSettings {
   static let ownMarks: [Scenario.Mark] = [
     .electionWon, .leaderDeposed, .leaderCrashed, .splitVote, .logTruncated, .snapshotTaken, .snapshotInstalled,
     .membershipChanged, .leadershipTransferred, .repairFinished, .readDuringLeaderChange, .leaseExpired,
-    .sessionExpired,
-    .duplicateRequest, .versionRefused,
+    .sessionExpired, .duplicateRequest, .versionRefused,
   ]
 }
 

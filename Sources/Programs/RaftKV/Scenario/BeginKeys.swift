@@ -102,8 +102,7 @@ extension Format<RaftSettings.Begin.Logs> {
         case .each(let counts): Tree.list(counts.map { .number($0) })
         case .shuffled: .plain("shuffled")
         }
-      },
-      schema: ["anyOf": [count.schema, ["type": "array", "items": count.schema], ["const": "shuffled"]]])
+      }, schema: ["anyOf": [count.schema, ["type": "array", "items": count.schema], ["const": "shuffled"]]])
   }
 
   private static func validateTotal(_ entries: Int, _ field: Field) throws(ScenarioError) {

@@ -188,8 +188,7 @@ extension RaftSettings {
   }
 
   private static let snapshotKeys = Section(
-    "Whether servers replace old log entries with snapshots: `off`, `on`, or a map of settings.",
-    RaftSettings()
+    "Whether servers replace old log entries with snapshots: `off`, `on`, or a map of settings.", RaftSettings()
   ) {
     Key(
       "entries", \.snapshots!.entries, .integer(1...1_000_000_000),

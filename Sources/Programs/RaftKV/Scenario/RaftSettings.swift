@@ -90,8 +90,7 @@ extension RaftSettings: OverridableSettings, RandomizedSettings, PolicySettings 
     roles: [
       .init("leader", tag: "leader"), .init("follower", tag: "follower"),
       .init("followers", tag: "follower", selectsAll: true), .init("candidate", tag: "candidate"),
-    ],
-    faults: [MembershipCommand.self, LeadershipTransfer.self],
+    ], faults: [MembershipCommand.self, LeadershipTransfer.self],
     client: ClientDescription(
       KVRequests.functions, defaultWorkload: "register", keys: ["reads", "value_size", "sessions", "retry"]),
     measures: ownMeasures, marks: ownMarks)

@@ -112,11 +112,9 @@ package struct OTLPExporter: Sendable {
       directory in
       [
         "--disable", "--silent", "--show-error", "--dump-header", "-", "--output", "\(directory)/result",
-        "--suppress-connect-headers", "--globoff",
-        "--compressed",
+        "--suppress-connect-headers", "--globoff", "--compressed",
         "--user-agent", "faultline", "--max-time", "\(timeout.seconds)", "--max-filesize", "4M", "--write-out",
-        "\n",
-        "--header", "@\(directory)/headers", "--data-binary", "@\(directory)/body", "--url", url,
+        "\n", "--header", "@\(directory)/headers", "--data-binary", "@\(directory)/body", "--url", url,
       ]
     }
     guard exit != 0 else { return read(head: output, body: responseBody) }

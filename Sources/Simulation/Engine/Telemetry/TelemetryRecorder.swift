@@ -7,7 +7,7 @@ import FaultlineTelemetry
   @usableFromInline let isOn: Bool
   @usableFromInline let measures: Bool
   /// The span recorder; nil if the plan disables spans.
-  private var spans: SpanRecorder?
+  var spans: SpanRecorder?
   var metrics: MetricRegistry?
   /// The time at which the metrics are next sampled; `never` if the plan disables metrics.
   @usableFromInline var nextSample: Instant

@@ -31,9 +31,9 @@ struct TelemetryBenchmark: BenchmarkGroup {
     return switch row {
     case rows[0], rows[1]: cost(row, scenario, TelemetryPlan(scenario, metrics: false), options)
     case rows[2]: cost(row, scenario, TelemetryPlan(scenario, spans: false), options)
-    case rows[3]: try speed(row, scenario, OTLPTrace.lines, options)
-    case rows[4]: try speed(row, scenario, OTLPMetrics.lines, options)
-    default: try speed(row, scenario, { OpenMetricsText.file($0) }, options)
+    case rows[3]: try speed(row, scenario, OTLPTrace.write, options)
+    case rows[4]: try speed(row, scenario, OTLPMetrics.write, options)
+    default: try speed(row, scenario, { OpenMetricsText.write($0, to: $1) }, options)
     }
   }
 
@@ -52,13 +52,14 @@ struct TelemetryBenchmark: BenchmarkGroup {
 
   /// Measures the throughput of exporting a telemetry file, including encoding and the `write` system call.
   private func speed(
-    _ row: String, _ scenario: Scenario, _ encode: (TelemetrySource) -> [UInt8], _ options: BenchCommand
+    _ row: String, _ scenario: Scenario, _ encode: (TelemetrySource, ([UInt8]) -> Void) -> Void,
+    _ options: BenchCommand
   ) throws -> Benchmark {
     let source = try Run(scenario).perform().telemetry
     let file = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: file) }
     let speeds = try (0..<options.runs).map { _ in
-      let time = ProcessClock.nanoseconds { try? Data(encode(source)).write(to: file) }
+      let time = ProcessClock.nanoseconds { try? Data(collected { encode(source, $0) }).write(to: file) }
       return Double(try Data(contentsOf: file).count) * 1e3 / time
     }
     return Benchmark(name: row, value: median(speeds), unit: "MB/CPU s", moreIsBetter: true)
