@@ -49,13 +49,15 @@ struct PointRuns {
     return observed.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }
 
-  func figures() throws -> [SweepSummary.MeasureStatistics] {
+  /// - Parameter distributions: the measures that a run at any point has observed more than once.
+  func figures(distributions: Set<String>) throws -> [SweepSummary.MeasureStatistics] {
     try observations().flatMap { name, observed in
-      (observed.isDistribution ? Statistic.allCases : [.mean]).map { statistic in
+      let isDistribution = distributions.contains(name)
+      return (isDistribution ? Statistic.allCases : [.mean]).map { statistic in
         let values = observed.values[statistic.index]
         let sorted = values.sorted()
         return SweepSummary.MeasureStatistics(
-          measure: name, statistic: observed.isDistribution ? statistic.rawValue : "value", unit: observed.unit,
+          measure: name, statistic: isDistribution ? statistic.rawValue : "value", unit: observed.unit,
           runs: values.count,
           values: Statistic.allCases.map { statistic in
             switch statistic {

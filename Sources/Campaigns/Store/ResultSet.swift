@@ -612,16 +612,24 @@ extension ResultSet {
     let sets = try sets()
     var points: [SweepSummary.Point] = []
     var groups: [SweepSummary.Group] = []
+    let distributions = try distributionNames()
     for (id, set) in sets {
-      for number in set.points.indices { points.append(try point(number, id, set)) }
+      for number in set.points.indices { points.append(try point(number, id, set, distributions)) }
       groups += try self.groups(id, set)
     }
-    var versions: [String] = []
-    for (_, set) in sets where !versions.contains(set.version) { versions.append(set.version) }
-    return SweepSummary(version: versions.joined(separator: ", "), points: points, groups: groups)
+    return SweepSummary(
+      version: sets.map(\.set.version).distinct.joined(separator: ", "), points: points, groups: groups)
   }
 
-  private func point(_ number: Int, _ id: Int64, _ set: PlannedSet) throws(ResultError) -> SweepSummary.Point {
+  /// Returns the measures that any run has observed more than once. They have the same statistics at every point.
+  private func distributionNames() throws(ResultError) -> Set<String> {
+    try read { Set(try $0.map("SELECT DISTINCT name FROM measures WHERE count > 1", []) { $0[0] }) }
+  }
+
+  private func point(_ number: Int, _ id: Int64, _ set: PlannedSet, _ distributions: Set<String>)
+    throws(ResultError)
+    -> SweepSummary.Point
+  {
     try read { database in
       let runs = PointRuns(database: database, set: id, point: number)
       var verdicts: [Verdict: Int] = [:]
@@ -642,7 +650,7 @@ extension ResultSet {
       var point = SweepSummary.Point(
         scenario: set.scenario, settings: set.points[number].settings,
         requested: try Self.seeds(of: set, database).count, verdicts: verdicts, virtualNS: virtual, events: events)
-      point.figures = try runs.figures()
+      point.figures = try runs.figures(distributions: distributions)
       point.expectations = try runs.expectations()
       point.faults = try runs.faults()
       point.marks = try runs.marks(runs: point.runs)
@@ -651,21 +659,18 @@ extension ResultSet {
   }
 
   /// Returns the distribution across seeds of every measure at every grid point, sorted by scenario, point and
-  /// name. A measure with several observations per run yields two distributions: the per-run medians and the
-  /// per-run 99th percentiles.
+  /// name. A measure with several observations per run yields the per-run median, 99th percentile and maximum.
   package func distributions() throws(ResultError) -> [SweepSummary.Distribution] {
     var all: [SweepSummary.Distribution] = []
+    let names = try distributionNames()
     for (id, set) in try sets() {
       for (number, point) in set.points.enumerated() {
-        let observations = try read { try PointRuns(database: $0, set: id, point: number).observations() }
-        for (name, observed) in observations {
-          let wanted: [Statistic] = observed.isDistribution ? [.p50, .p99] : [.mean]
-          for statistic in wanted {
-            all.append(
-              SweepSummary.Distribution(
-                scenario: set.scenario, settings: point.settings,
-                name: observed.isDistribution ? "\(name).\(statistic)" : name, unit: observed.unit,
-                values: observed.values[statistic.index].sorted()))
+        for (name, observed) in try read({ try PointRuns(database: $0, set: id, point: number).observations() }) {
+          all += (names.contains(name) ? [Statistic.max, .p99, .p50] : [.mean]).map { statistic in
+            SweepSummary.Distribution(
+              scenario: set.scenario, settings: point.settings,
+              name: names.contains(name) ? "\(name).\(statistic)" : name, unit: observed.unit,
+              values: observed.values[statistic.index].sorted())
           }
         }
       }

@@ -162,7 +162,7 @@ struct StoredTrials {
       ("Rows that were inconclusive", rows.filter { $0.verdict != .pass }.map(\.name)),
       ("Rows whose faults had no effect", rows.filter { $0.verdict == .pass }.map(\.name)),
       ("Actions that never succeeded", idleActions(in: records)),
-      ("Faults that never had an effect", plan.kinds.filter { !effective.contains($0) }),
+      ("Faults that were not injected or had no effect", plan.kinds.filter { !effective.contains($0) }),
     ]
     let sentences = lists.filter { !$1.isEmpty }.map { title, names in
       let rest = names.count > maxNames ? "; and \(names.count - maxNames) more" : ""

@@ -121,8 +121,9 @@ struct ReplayCommand: AsyncParsableCommand {
       summary?.machine == nil ? "" : ", although the executables, the kernel and the processor are the same"
     return CommandError(
       ExitStatus(.nondeterminism),
-      "\(directory.path): the run differs \(from)\(same). A library or another file that it reads has changed, or its "
-        + "programs are nondeterministic; 'faultline run --twice' shows where two runs differ")
+      "\(directory.path): the run differs \(from)\(same). If you have changed the code or another file that it "
+        + "reads, use 'faultline run' with the same seed. Otherwise 'faultline run --twice' shows where two runs differ"
+    )
   }
 
   private func finish(_ result: RunResult, _ directory: StoredRun, _ wall: Nanoseconds) throws {
@@ -140,7 +141,7 @@ struct ReplayCommand: AsyncParsableCommand {
       try Terminal.write(summary.summaryLine())
     } else if !quiet {
       let (style, width) = Terminal.format(of: STDOUT_FILENO)
-      try Terminal.print(styled: SummaryText.text(summary, style: style, width: width))
+      try Terminal.print(styled: SummaryText.text(summary, showsMeasures: false, style: style, width: width))
     }
     if summary.verdict != .pass { throw ExitCode(summary.verdict.exitCode) }
   }

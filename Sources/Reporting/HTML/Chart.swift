@@ -69,7 +69,7 @@ package struct Chart {
   package var figure: Markup {
     let svg = svg
     let link = "data:image/svg+xml;base64," + Data(svg.text.utf8).base64EncodedString()
-    let file = y.title.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-") + ".svg"
+    let file = "\(y.title) \(x.title)".split { !$0.isLetter && !$0.isNumber }.joined(separator: "-") + ".svg"
     return "<figure>\(svg)<a download=\"\(file)\" href=\"\(link)\">Download SVG</a></figure>\n"
   }
 

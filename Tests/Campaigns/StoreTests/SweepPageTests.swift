@@ -62,12 +62,28 @@ struct SweepPageTests {
       #expect(
         page.contains(">b=[x, y]</text>") && page.contains(">b=[z]</text>"), "a value with a comma is one value")
       #expect(page.contains(">client latency (ms)</text>") && page.contains(">20</text>"), "ticks are round")
-      #expect(page.contains("<a download=\"client-latency-ms.svg\""))
+      #expect(page.contains("<a download=\"client-latency-ms-a.svg\""))
       #expect(page.contains("These measures were the same in every run: leader changes 2."))
       #expect(
         page.components(separatedBy: "class=\"series\"").count == 9, "one for each point, and two in each curve")
       #expect(!page.contains("<script"), "nothing moves")
       #expect(Self.hasValidCharts(page))
+    }
+  }
+
+  @Test("A measure has the same charts at every point, and they say if some runs lack it")
+  func unevenMeasures() throws {
+    try Sets.within { directory in
+      let results = try Self.make(directory, Sets.plan("s")) { summary, point, seed in
+        guard seed > 1 else { return }
+        summary.measures = [Self.measure("outage", Double(seed))]
+        summary.measures[0].count += UInt64(point)
+      }
+      let summary = try results.summary()
+      #expect(summary.points[0].figures.map(\.name) == summary.points[1].figures.map(\.name))
+      let page = Self.text(try SweepPage(summary, results.distributions()).bytes)
+      #expect(page.contains(">outage, max, 78 of 80 runs</text>"))
+      #expect(ResultsText.text(summary, style: .plain, width: 100).contains(/outage p50 \(39\sseeds\)/))
     }
   }
 
@@ -163,7 +179,7 @@ struct SweepPageTests {
       let table = MeasureTable(try results.summary(), measures: ["availability", "election_time"])
       #expect(
         table.markdown == """
-          | settings        | seeds | availability, mean ± 95 % | election_time.p50, mean ± 95 % |
+          | settings        | seeds | availability, mean ± 95 % | election_time.max, mean ± 95 % |
           |-----------------|------:|--------------------------:|-------------------------------:|
           | cluster.nodes=3 |     9 |           97.5 % ± 0.33 % |                              – |
           | cluster.nodes=5 |     9 |           97.5 % ± 0.33 % |                 2.00 ms ± 0 ns |

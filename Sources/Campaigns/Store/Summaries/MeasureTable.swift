@@ -14,25 +14,18 @@ package struct MeasureTable {
   package let measures: [String]
   package let rows: [Row]
 
-  /// Builds the table for measures such as `availability` or `client_latency.p99`. Uses the median if a measure has
-  /// several observations per run and no statistic is named.
+  /// Builds the table for measures such as `availability` or `client_latency.p99`. Uses the maximum, as expectations
+  /// do, if a measure has several observations per run and no statistic is named.
   package init(_ summary: SweepSummary, measures: [String]) {
     let points = summary.points.filter { $0.runs > 0 }
-    let measures = measures.map { name in
-      let isDistribution = points.contains { point in
-        point.figures.contains { $0.measure == name && $0.statistic != "value" }
-      }
-      return isDistribution ? name + ".p50" : name
-    }
+    let names = Set(points.flatMap(\.figures).map(\.name))
+    let measures = measures.map { names.contains($0 + ".max") ? $0 + ".max" : $0 }
     self.measures = measures
     rows = points.map { point in
-      Row(
-        scenario: point.scenario, settings: point.settings, seeds: point.runs,
-        figures: measures.map { name in
-          // If every run of a point had just one observation, the point has that value only, and no percentiles.
-          point.figures.first { $0.name == name }
-            ?? point.figures.first { $0.statistic == "value" && name.hasPrefix($0.measure + ".") }
-        })
+      // A single observation is also each of its percentiles.
+      let figures = measures.map { name in point.figures.first { $0.name == name || name.hasPrefix($0.name + ".") }
+      }
+      return Row(scenario: point.scenario, settings: point.settings, seeds: point.runs, figures: figures)
     }
   }
 

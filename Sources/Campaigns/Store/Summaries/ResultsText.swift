@@ -75,12 +75,8 @@ extension TerminalReport {
       if let artifacts = group.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
     }
     if summary.groups.count > listed {
-      terminal.line(
-        [
-          StyledText(
-            "… and \(HumanFormat.count(UInt64(summary.groups.count - listed))) more distinct failures.", .faint)
-        ],
-        indent: 4)
+      let rest = HumanFormat.count(UInt64(summary.groups.count - listed))
+      terminal.line([StyledText("… and \(rest) more distinct failures.", .faint)], indent: 4)
     }
   }
 
@@ -112,7 +108,8 @@ extension TerminalReport {
           [number(figure[statistic].value), Self.range(figure[statistic], figure.unit)]
         }
         let mean = [number(figure[.mean].value), Self.half(figure[.mean], figure.unit)]
-        return (figure.label, mean + percentiles + [number(figure[.max].value)])
+        let seeds = figure.runs < point.runs ? " (\(HumanFormat.count(UInt64(figure.runs), "seed")))" : ""
+        return (figure.label + seeds, mean + percentiles + [number(figure[.max].value)])
       }, columns: ["mean", "± 95 %", "p50", "95 %", "p90", "95 %", "p99", "95 %", "max"],
       optionalColumns: [5, 4, 7, 3, 8])
     guard !idle.isEmpty else { return }

@@ -43,7 +43,9 @@ struct SweepCharts {
   /// Returns the charts of a statistic, such as `client_latency.p99`.
   func charts(of name: String) -> [Chart] {
     let all = distributions.filter { $0.name == name }
-    let title = name.inWords.replacing(".", with: ", ")
+    let (observed, runs) = (all.reduce(0) { $0 + $1.values.count }, points.reduce(0) { $0 + $1.runs })
+    // A run that ends before a failover, for example, has no value, which biases the mean.
+    let title = name.inWords.replacing(".", with: ", ") + (observed < runs ? ", \(observed) of \(runs) runs" : "")
     let series = all.map { distribution -> Chart.Series in
       // P(sup |Fn − F| > e) ≤ 2 exp(−2 n e²), with the constant of Massart (1990): 5 % at e = √(ln 40 / 2n).
       let margin = 100 * (3.688_879_454 / (2 * Double(distribution.values.count))).squareRoot()

@@ -36,10 +36,9 @@ package struct SweepPage {
       html.element(
         "p", summary.verdicts.inWords.map { $0.words.replacing("\u{A0}", with: " ") }.joined(separator: " · "))
       if !summary.isComplete {
+        let missing = HumanFormat.count(UInt64(summary.requested - summary.runs))
         html.element(
-          "p",
-          "\(HumanFormat.count(UInt64(summary.requested - summary.runs))) of the \(HumanFormat.count(UInt64(summary.requested), "seed")) requested have not run."
-        )
+          "p", "\(missing) of the \(HumanFormat.count(UInt64(summary.requested), "seed")) requested have not run.")
       }
       for inconclusiveReason in summary.inconclusiveReasons { html.element("p", inconclusiveReason) }
     }
