@@ -2,7 +2,7 @@ faultline: 1
 name: d16-rollback-to-commit
 description: n2 meets a conflict after a restart, drops entries that only it and n1 have, and then votes for n3.
 extends: ../raft.yaml
-seed: 1
+seed: 3
 duration: 7s
 faults:
   - {at: 0ms, for: 650ms, clock: {nodes: [n2, n3], freeze: true}}
