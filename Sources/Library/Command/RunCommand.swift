@@ -20,9 +20,8 @@ package struct RunCommand: AsyncParsableCommand {
       scenarios' sampling and propagation settings.
 
       `run --seeds 1..100 -- pytest tests` finds flaky tests without a scenario: it runs any test command on virtual \
-      time, with a different thread schedule for each seed. See docs/how-to/tests.md. With \
-      `run compose.yaml -- pytest tests`, the tests run against services, and can start and stop faults. See \
-      docs/how-to/tests.md.
+      time, with a different thread schedule for each seed. With `run compose.yaml -- pytest tests`, the tests \
+      run against services, and can start and stop faults. See docs/how-to/tests.md.
 
       With --resume, --shard or --engine slurm, the results are stored and printed like those of a sweep.
       """)

@@ -91,6 +91,14 @@ struct LauncherTests {
     }
   }
 
+  @Test("Commands to copy do not have the path of a launcher that is on the PATH")
+  func onPath() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(
+        try Copy(in: directory).shell("PATH=$PWD/home:$PATH; faultline run x") == "debug unknown faultline run x")
+    }
+  }
+
   @Test("The launcher rebuilds an executable that a plain `swift build` has replaced")
   func replaced() throws {
     try Tool.within { (directory: String) throws -> Void in
