@@ -52,7 +52,7 @@ struct TelemetryBenchmark: BenchmarkGroup {
 
   /// Measures the throughput of exporting a telemetry file, including encoding and the `write` system call.
   private func speed(
-    _ row: String, _ scenario: Scenario, _ encode: (TelemetrySource, ([UInt8]) -> Void) -> Void,
+    _ row: String, _ scenario: Scenario, _ encode: @escaping (TelemetrySource, ([UInt8]) -> Void) -> Void,
     _ options: BenchCommand
   ) throws -> Benchmark {
     let source = try Run(scenario).perform().telemetry
