@@ -14,6 +14,16 @@ extension Shrinker {
     hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
   }
 
+  /// Keeps only the last few faults, and starts them early. That changes all random choices, so it tries other seeds.
+  mutating func trimStart() {
+    for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
+      let last = best.scenario.faults.filter { $0.start < .zero + best.scenario.duration }.suffix(kept)
+      guard let first = last.first?.start, first > .zero + .seconds(2) else { continue }
+      let moved = best.scenario.with(faults: last, earlierBy: first - .zero - .seconds(1))
+      if acceptFirst([moved] + reseeded(moved, 48), "start time") != nil { return }
+    }
+  }
+
   mutating func minimizeFaults() {
     halveLongSchedule()
     _ = minimize(best.scenario.faults, "faults") { $0.with(faults: $1) }
@@ -25,12 +35,9 @@ extension Shrinker {
   private mutating func halveLongSchedule() {
     while best.scenario.faults.count > Self.maxShortSchedule, !best.scenario.faults.contains(where: \.follows) {
       let scenario = best.scenario
-      let (early, late) = (
-        scenario.faults.prefix(scenario.faults.count / 2), scenario.faults.dropFirst(scenario.faults.count / 2)
-      )
-      let gap = Nanoseconds.milliseconds((late[late.startIndex].start - early[0].start).count / 1_000_000)
-      var moved = scenario.with(faults: late.map { $0.delayed(by: .zero - gap) })
-      moved.moveEnd(by: .zero - gap)
+      let early = scenario.faults.prefix(scenario.faults.count / 2)
+      let late = scenario.faults.dropFirst(early.count)
+      let moved = scenario.with(faults: late, earlierBy: late[late.startIndex].start - early[0].start)
       let halves = [moved, scenario.with(faults: Array(late)), scenario.with(faults: Array(early))]
       // Moving the faults changes all random choices anyway.
       guard acceptFirst(halves + reseeded(moved, otherSeeds), "halves") != nil else { return }
@@ -147,6 +154,12 @@ extension Scenario {
       for index in faults.indices { $0.faults[index].id = UInt32(index + 1) }
       $0.nameFaults()
     }
+  }
+
+  /// Returns the scenario with these faults, and moves them and its end by whole milliseconds.
+  fileprivate func with(faults: ArraySlice<PlannedFault>, earlierBy time: Nanoseconds) -> Scenario {
+    let delay = .zero - time.rounded(downTo: .milliseconds(1))
+    return with(faults: faults.map { $0.delayed(by: delay) }).changed { $0.moveEnd(by: delay) }
   }
 
   /// Returns a copy of the scenario with its duration rounded up to a multiple of `unit` nanoseconds.

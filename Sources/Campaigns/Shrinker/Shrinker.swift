@@ -154,6 +154,7 @@ package struct Shrinker {
     pinRandomizedSettings()
     // This needs many other seeds, and a run with real processes takes a second.
     if !usesRealProcesses { minimizeFaultsIfRare() }
+    if !usesRealProcesses, !best.scenario.faults.contains(where: \.follows) { trimStart() }
     while shouldContinue {
       let start = best.scenario
       truncateAfterFailure()

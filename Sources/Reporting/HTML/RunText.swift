@@ -34,14 +34,11 @@ package struct RunText {
     guard let trace = record.trace, let violation = record.summary.violations.first, let node = violation.node,
       let process = trace.processes.firstIndex(of: node)
     else { return [] }
-    var last: [Int] = []
-    for (index, message) in trace.messages.enumerated().reversed() where last.count < 6 {
-      if message.to == Int32(process), message.outcome == .delivered { last.append(index) }
-    }
+    let received = trace.messages.enumerated().filter { $1.to == Int32(process) && $1.outcome == .delivered }
+    let last = received.suffix(6)
     guard !last.isEmpty else { return [] }
     return ["  Last messages received by \(node):"]
-      + last.reversed().map { index in
-        let message = trace.messages[index]
+      + last.map { index, message in
         let kind = trace.kinds[Int(message.kind)]
         let from = trace.processes[Int(message.from)]
         return "    \(HumanFormat.moment(trace.endedAt(index))) \(kind) from \(from): \(trace.summary(of: index))"

@@ -7,15 +7,13 @@ import FaultlineText
 package enum ResultsText {
   /// Formats a sweep summary.
   ///
-  /// - Parameters:
-  ///   - listed: the maximum number of distinct failures to show.
-  ///   - failuresOnly: whether to show only failures and inconclusive reasons, if any.
-  package static func text(
-    _ summary: SweepSummary, style: TerminalStyle, width: Int, listed: Int = 12, failuresOnly: Bool = false
-  ) -> String {
+  /// - Parameter failuresOnly: whether to show only failures and inconclusive reasons, if any.
+  package static func text(_ summary: SweepSummary, style: TerminalStyle, width: Int, failuresOnly: Bool = false)
+    -> String
+  {
     var page = TerminalReport(style: style, width: width)
     if !failuresOnly { for point in summary.points where point.runs > 0 { page.point(point) } }
-    page.failureGroups(summary, listed: listed)
+    page.failureGroups(summary)
     page.inconclusiveReasons(summary)
     if !failuresOnly { page.resultsVerdict(summary) }
     return page.terminal.text
@@ -61,7 +59,7 @@ extension TerminalReport {
     }
   }
 
-  mutating func failureGroups(_ summary: SweepSummary, listed: Int) {
+  mutating func failureGroups(_ summary: SweepSummary, listed: Int = 12) {
     guard !summary.groups.isEmpty else { return }
     terminal.gap()
     let named = Set(summary.points.map(\.scenario)).count > 1

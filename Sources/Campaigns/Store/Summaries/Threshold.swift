@@ -55,17 +55,10 @@ package struct Threshold: Hashable, Sendable {
       $0.measure == measure && ($0.statistic == "value" || $0.statistic == statistic ?? "mean")
     }
     guard !found.isEmpty else {
-      var known: [String] = ["failures"]
-      for difference in comparison.differences where !known.contains(difference.measure) {
-        known.append(difference.measure)
-      }
-      throw .bad(
-        path: path,
-        "--threshold \(text): unknown measure; expected \(known.joined(separator: ", "))")
+      let known = (["failures"] + comparison.differences.map(\.measure)).distinct.joined(separator: ", ")
+      throw .bad(path: path, "--threshold \(text): unknown measure; expected \(known)")
     }
-    var gates: [SweepComparison.Gate] = []
-    for difference in found { gates.append(try gate(difference, path)) }
-    return gates
+    return try found.map { difference throws(ResultError) in try gate(difference, path) }
   }
 
   private func failures(_ comparison: SweepComparison, _ path: String) throws(ResultError) -> [SweepComparison.Gate]
