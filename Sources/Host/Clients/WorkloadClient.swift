@@ -144,7 +144,7 @@ package final class WorkloadClient: Client {
       connections?.closeAll()
       // A lock that is granted late must be lost with the connection, and only a store reconnects on request.
       let isLockAtStake = plan.operations.base is Lock && connections == nil
-      program?.abandon(waitingUntil: host.clock + (isLockAtStake ? .zero : plan.timeout / 2))
+      program?.abandon(waitingUntil: host.clock + (isLockAtStake ? .zero : (host.burstTimeout ?? plan.timeout) / 2))
       end(call, with: .timedOut, on: host)
     }
   }

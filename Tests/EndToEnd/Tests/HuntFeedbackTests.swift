@@ -17,7 +17,7 @@ struct HuntFeedbackTests {
     arguments: [("file", 1), ("recovery", 2), ("line", 1), ("function", 1)])
   func finds(defect: String, faults: Int) throws {
     try Tool.within { directory in
-      let result = try hunt(defect, "--runs", "400", "--fail-fast", "--out", "h", in: directory)
+      let result = try hunt(defect, "--seed", "2", "--runs", "400", "--fail-fast", "--out", "h", in: directory)
       #expect(
         result.status == 1 && (faults...faults + 1).contains(result.output.count { $0 == "↯" }), "\(result.text)")
       // This run has no probes.

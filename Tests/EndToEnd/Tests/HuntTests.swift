@@ -45,7 +45,7 @@ struct HuntTests {
   @Test("A hunt reports a damaged store, and rejects a directory that another campaign is using", .slow)
   func storedRows() throws {
     try Tool.within { directory in
-      let arguments = ["hunt", Tool.leaderCrash, "--runs", "6", "--out", "h"]
+      let arguments = ["hunt", Tool.leaderCrash, "--runs", "10", "--out", "h"]
       try Tool.run(arguments, in: directory)
       try Tool.query(#"UPDATE trials SET record = replace(record, '"point":0', '"point":7')"#, in: "\(directory)/h")
       let damaged = try Tool.run(arguments, in: directory)
@@ -212,8 +212,8 @@ struct HuntTests {
     try Tool.within { directory in
       let path = [Tool.leaderCrash]
       let first = try hunt(path, "--runs", "2", "--out", "h", in: directory)
-      #expect(first.status == 2 && first.output.contains("2 of its 3 runs are missing"), "\(first.text)")
-      #expect(try hunt(path, "--runs", "4", "--out", "h", in: directory).status == 0)
+      #expect(first.status == 2 && first.output.contains("4 of its 5 runs are missing"), "\(first.text)")
+      #expect(try hunt(path, "--runs", "8", "--out", "h", in: directory).status == 0)
       _ = try hunt(path, "--runs", "1", "--shard", "1/2", "--out", "p1", in: directory)
       #expect(try hunt(path, "--stages", "survey", "--shard", "2/2", "--out", "p2", in: directory).status == 0)
       #expect(try Tool.run("merge", "p1", "p2", "--out", "partial", in: directory).status == 2)

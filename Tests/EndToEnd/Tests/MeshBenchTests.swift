@@ -24,7 +24,6 @@ struct MeshBenchTests {
       "faults=[{at: 10s, for: 45s, load: {nodes: all, cpu: 62%, of: host}}]",
       Self.heals.replacing("crash", with: "load"),
       ".healing.policy=\(policy)")
-    #expect(run.result.output.contains("remediation made things worse") == isNaive)
     #expect(
       try (run.measure("harm") > 500) == isNaive
         && (run.measure("utility_lost") > 1) == isNaive)

@@ -50,9 +50,7 @@ struct ProtocolHuntTests {
         contentsOfFile: "\(Self.directory)/written/D14-stale-rejection-obeyed.yaml", encoding: .utf8)
       let election = "  - {then: 0s, when: recovered, for: 1s, partition: {isolate: leader}}\n"
       let file = "\(directory)/stuck.yaml"
-      // A snapshot would also repair the follower.
-      let threshold = "cluster.server.environment.SNAPSHOT_THRESHOLD: 1000\n"
-      let text = written.replacing("../raft.yaml", with: "\(Self.directory)/raft.yaml") + election + threshold
+      let text = written.replacing("../raft.yaml", with: "\(Self.directory)/raft.yaml") + election
       try text.write(toFile: file, atomically: true, encoding: .utf8)
       let stuck = try run(file, defect: "D14-stale-rejection-obeyed", "--set", "duration=8s")
       #expect(stuck.text.contains("did not catch up"), "\(stuck.text)")
