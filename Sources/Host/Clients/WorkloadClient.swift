@@ -142,9 +142,9 @@ package final class WorkloadClient: Client {
     } else if call.deadline <= host.clock {
       try host.log.write("(timed out)", isNote: true)
       connections?.closeAll()
-      // A lock that is granted late must be lost with the connection, and only a store reconnects on request.
-      let isLockAtStake = plan.operations.base is Lock && connections == nil
-      program?.abandon(waitingUntil: host.clock + (isLockAtStake ? .zero : (host.burstTimeout ?? plan.timeout) / 2))
+      // A late lock must be lost with the connection, which only a store closes on request. A burst must go on.
+      let cannotWait = plan.operations.base is Lock && connections == nil || host.burstTimeout != nil
+      program?.abandon(waitingUntil: host.clock + (cannotWait ? .zero : plan.timeout / 2))
       end(call, with: .timedOut, on: host)
     }
   }
