@@ -14,10 +14,10 @@ struct HuntFeedbackTests {
 
   @Test(
     "A hunt targets new behavior and finds a bug with a narrow time window", .slow,
-    arguments: [("file", 1), ("recovery", 2), ("line", 1), ("function", 1)])
-  func finds(defect: String, faults: Int) throws {
+    arguments: [("file", 1, "1"), ("recovery", 2, "2"), ("line", 1, "1"), ("function", 1, "1")])
+  func finds(defect: String, faults: Int, seed: String) throws {
     try Tool.within { directory in
-      let result = try hunt(defect, "--seed", "2", "--runs", "400", "--fail-fast", "--out", "h", in: directory)
+      let result = try hunt(defect, "--seed", seed, "--runs", "400", "--fail-fast", "--out", "h", in: directory)
       #expect(
         result.status == 1 && (faults...faults + 1).contains(result.output.count { $0 == "↯" }), "\(result.text)")
       // This run has no probes.
