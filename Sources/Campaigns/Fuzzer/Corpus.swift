@@ -2,16 +2,11 @@ import FaultlineOutcomes
 
 /// What a job needs to know about the earlier runs at its sweep point.
 struct Knowledge: Codable, Sendable {
-  struct Call: Codable, Sendable {
-    let trigger: Site.Trigger
-    /// The number of times that one run made the call.
-    let count: Int
-  }
-
   var behaviors: Set<UInt64> = []
   /// The estimated lengths of the program's timeouts.
   var timeouts: [CodableDuration] = []
-  var calls: [Call] = []
+  var calls: [Site.Trigger] = []
+  var writtenFiles: [String: Int] = [:]
   var electionTimes: [CodableDuration] = []
   var valueNames: Set<String> = []
 }
@@ -62,6 +57,7 @@ package struct Corpus {
     }
     knowledge.electionTimes = knowledge.electionTimes.suffix(Self.maxTimeouts) + feedback.electionTimes
     knowledge.valueNames.formUnion(feedback.valueNames)
+    knowledge.writtenFiles.merge(feedback.writtenFiles, uniquingKeysWith: max)
     guard let trial else { return }
     for site in feedback.sites where !site.moments.isEmpty { add(Entry(site: site, trial: trial)) }
   }
@@ -74,8 +70,6 @@ package struct Corpus {
     }
     positions[site.behavior] = (site.kind, entries[site.kind]?.count ?? 0)
     entries[site.kind, default: []].append(entry)
-    if site.kind == .call, let trigger = site.trigger {
-      knowledge.calls.append(.init(trigger: trigger, count: site.count))
-    }
+    if site.kind == .call, let trigger = site.trigger { knowledge.calls.append(trigger) }
   }
 }

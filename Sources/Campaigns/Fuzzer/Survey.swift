@@ -1,6 +1,7 @@
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
+import FaultlineScenarios
 import FaultlineText
 
 /// A run with one experiment, which fills rows of the survey.
@@ -20,7 +21,12 @@ package struct SurveyRun: Codable, Sendable {
   package let loadedNS: Int64
 
   /// The name of its first row.
-  package var name: String { row(subjects[0]).name }
+  package var name: String { rowNames[0] }
+  package var rowNames: [String] { subjects.map { row($0).name } }
+
+  package func scenario(at points: [HuntPoint]) throws -> Scenario {
+    points[point].scenario(of: try trial.trial(at: points[point]))
+  }
 
   private func row(_ subject: Subject) -> HuntReport.MatrixRow {
     HuntReport.MatrixRow(settings: trial.settings, dependency: subject.name, fault: experiment)
@@ -218,6 +224,9 @@ package struct Survey {
       rows.append(
         row("restart of all nodes", isStartDurable: false) { $0.add(restartOfAll, at: half, for: downtime) })
     }
+    if point.space.isSingleNode, restartKind == .power, point.kinds.contains(.disk) {
+      rows += source.busiestFiles.map(powerLoss(beforeSyncOf:))
+    }
     if partition != nil, restartOfAll != nil, let restartKind, point.victims.count > 2 {
       // Only a bare majority has the latest writes, and a quorum then forms with just one of its members.
       let behind = Array(point.victims.prefix((point.victims.count - 1) / 2))
@@ -237,6 +246,17 @@ package struct Survey {
       rows.append(row("pause of the clients") { for start in starts { $0.add(pause, at: start, for: half) } })
     }
     return rows
+  }
+
+  /// The disk stalls after a write. A response that does not wait for the sync has arrived when the power fails.
+  private func powerLoss(beforeSyncOf path: String) -> Row {
+    let write = FaultTrigger(.after([.write]), on: point.victims, path: path)
+    var later = write
+    later.delay = downtime
+    return row("power loss before a sync of \(path)") { trial in
+      trial.add(.power(node, keeping: .nothing), at: half / 2, for: half, when: (later, since: .zero))
+      trial.add(.stalledDisk(node), at: half / 2, for: downtime * 2, when: (write, since: .zero))
+    }
   }
 
   /// Dense faults would depose a leader that can only send or only receive, and so hide that it stays in office.
@@ -263,7 +283,7 @@ package struct Survey {
   }
 
   /// Each form of the kinds in `hunt.with`, on one node of each role. The node restarts during the fault, because
-  /// recovery makes other calls.
+  /// recovery makes other calls. Its replicas restart with it, so that it can win the next election.
   private var requestedFaults: [Row] {
     let roles = point.victims.grouped { Hosts.role(of: point.space.hosts.name(of: $0)) }
     return roles.flatMap { role, nodes in
@@ -272,7 +292,8 @@ package struct Survey {
         row(roles.count > 1 ? "\(name) in \(role)" : name) { trial in
           trial.add(action, at: action.isInstant ? half / 2 : .zero, for: half)
           guard let restartKind, !action.stopsProcesses else { return }
-          trial.add(.outage(restartKind, of: node), at: half / 2, for: downtime)
+          let restart = (point.hasReplicas ? restartOfAll : nil) ?? .outage(restartKind, of: node)
+          trial.add(restart, at: half / 2, for: downtime)
         }
       }
     }

@@ -290,6 +290,9 @@ private final class HuntSearch: Strategy {
     trials.stored.plan.coverage = [idleNotice, coverage.gap].compactMap(\.self)
     trials.stored.plan.notices =
       [coverage.behaviors].compactMap(\.self) + points.compactMap(\.uncheckedNotice).distinct
+    for (index, run) in fuzzer.survey.enumerated() where options.writesReports {
+      try trials.write(run.scenario(at: points), ofRows: run.rowNames, number: index + 1)
+    }
     try trials.investigate { run in
       try trial(of: run).map { $0.point.scenario(of: $0.trial) }
     } _: { finding, example, investigation in

@@ -236,9 +236,18 @@ final class ScenarioTrials {
     if symptom.detail != nil { finding.reproduction?.evidence = [] }
   }
 
+  /// Writes the scenario of a survey's run, so that its report can be rendered on demand.
+  func write(_ scenario: Scenario, ofRows rows: [String], number: Int) throws {
+    let name = "survey/\(stored.ledger.scenario)-\(number).yaml"
+    try write(scenario, as: name, comment: rows[0])
+    for row in rows { campaign.written.rows[[stored.ledger.scenario, row]] = campaign.written.commands[name] }
+  }
+
   private func write(_ scenario: Scenario, as name: String, comment: String) throws {
-    let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: directory)
-    try OutputFile.write(text.utf8, to: "\(directory)/\(name)", what: "scenario")
-    campaign.written.commands[name] = Invocation.command(["run", "\(directory)/\(name)"])
+    let path = "\(directory)/\(name)"
+    let comments = [comment.replacing("\u{A0}", with: " ")]
+    let text = ScenarioWriter.brief(scenario, comments: comments, in: (path as NSString).deletingLastPathComponent)
+    try OutputFile.write(text.utf8, to: path, createsDirectory: true, what: "scenario")
+    campaign.written.commands[name] = Invocation.command(["run", path])
   }
 }

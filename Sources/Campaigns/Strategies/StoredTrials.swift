@@ -57,6 +57,8 @@ struct WrittenFiles {
   var commands: [String: String] = [:]
   /// The HTML report of each finding, relative to the output directory and keyed by `KnownFinding.fileName`.
   var reports: [String: String] = [:]
+  /// The command that runs each row of the surveys, keyed by the names of the scenario and the row.
+  var rows: [[String]: String] = [:]
 }
 
 /// The stored runs and findings of one scenario of `hunt` or `crashes`.
@@ -115,7 +117,7 @@ struct StoredTrials {
     var report = HuntReport.Scenario(name: scenario, path: path)
     let runs = ledger.runs.filter { $0.number > 0 }
     report.runs = Dictionary(runs.map { ($0.record.verdict.rawValue, 1) }, uniquingKeysWith: +)
-    report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario))
+    report.tested = tested(runs.map(\.record), marks: try results.marks(of: scenario), written)
     report.profile = HuntReport.Profile(runs.flatMap { $0.record.usage ?? [] })
     report.findings = ledger.report.map { describe($0.finding, $0.entry, written) }
     report.notices = plan.notices + report.tested.matrix.leakNotices
@@ -197,7 +199,8 @@ struct StoredTrials {
     return entry
   }
 
-  private func tested(_ records: [TrialRecord], marks: [String: Int]) -> HuntReport.Tested {
+  private func tested(_ records: [TrialRecord], marks: [String: Int], _ written: WrittenFiles) -> HuntReport.Tested
+  {
     var tested = HuntReport.Tested()
     tested.runsWithEffect = records.count(where: \.hadFault)
     tested.faults = records.flatMap(\.faults).grouped { [$0.kind, $0.target] }.map { key, counts in
@@ -212,6 +215,7 @@ struct StoredTrials {
         var row = original
         row.finding = finding?.id ?? row.finding
         row.isAccepted = finding?.status == .accepted
+        row.reproduce = written.rows[[scenario, row.name]]
         return row
       }
     }

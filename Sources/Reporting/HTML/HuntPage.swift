@@ -87,12 +87,16 @@ package struct HuntPage {
     }
   }
 
-  /// Adds the survey as a grid. A failed cell opens the report of its finding.
+  /// Adds the survey as a grid. A cell opens the report of its finding, or else the command that writes one.
   private static func addMatrix(of scenario: HuntReport.Scenario, _ prefix: String, to html: inout Markup) {
     func cell(_ row: HuntReport.MatrixRow) -> Markup {
       let kind = row.isPass ? "passed" : row.finding == nil || row.isAccepted ? "" : "failed"
-      let report = scenario.findings.first { $0.id == row.finding }?.report
-      return "<a class=\"cell \(kind)\"\(report.map { " href=\"\($0)\"" } ?? "" as Markup)>\(row.result)</a>"
+      if let report = scenario.findings.first(where: { $0.id == row.finding })?.report {
+        return "<a class=\"cell \(kind)\" href=\"\(report)\">\(row.result)</a>"
+      }
+      guard let command = row.reproduce else { return "<a class=\"cell \(kind)\">\(row.result)</a>" }
+      return
+        "<details><summary class=\"cell \(kind)\">\(row.result)</summary><code class=\"command\">\(command)</code></details>"
     }
     let subjects = scenario.tested.matrix.map(\.subject).distinct
     let rows = scenario.tested.matrix.grouped(by: \.fault).map { fault, rows -> [Markup.Cell] in

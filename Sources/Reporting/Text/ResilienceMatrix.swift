@@ -27,6 +27,8 @@ extension HuntReport {
     package var amplification: Double?
     /// A sentence for each resource that grew with each repetition of the fault.
     package var leaks: [String] = []
+    /// The command that repeats the run and writes its report.
+    package var reproduce: String?
 
     package init(settings: String, dependency: String, fault: String) {
       self.settings = settings

@@ -54,6 +54,12 @@ struct SurveyTests {
     #expect(run.faults.map { $0.actions[0].kind } == ["run", "run", "power"])
   }
 
+  @Test("The replicas of a damaged node restart with it, so that it can become their leader")
+  func damagedReplica() throws {
+    let run = try PlannedHunt(redis("nodes: 3", "hunt: {with: [damage]}")).scenario(of: "damage")
+    #expect(run.faults.map { $0.actions[0].sides.joined().count } == [1, 3])
+  }
+
   @Test("A leader is also cut off in each direction alone")
   func oneWay() throws {
     let scenario = try ScenarioReader.read(path: "\(Repository.root)/scenarios/raft/leader-crash.yaml")

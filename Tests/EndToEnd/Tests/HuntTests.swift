@@ -207,6 +207,29 @@ struct HuntTests {
     #expect(result.status == 1 && result.output.contains(": restart of all nodes\n"), "\(result.text)")
   }
 
+  @Test(
+    "The survey aims its faults at the files that a server writes, also in a cluster",
+    arguments: [(1, "power loss before a sync of log"), (3, "damage (flip) of log")])
+  func busyFiles(nodes: Int, row: String) throws {
+    let workspace = try Workspace(
+      "nodes: \(nodes), server: {command: 'echo >once; while true; do echo >>log; sleep 1; done'}")
+    _ = try workspace.faultline(
+      "hunt", "run.yaml", "--runs", "0", "--set", "hunt={with: [damage]}", "--junit", "rows.xml")
+    let rows = try String(contentsOfFile: "\(workspace.directory)/rows.xml", encoding: .utf8)
+    #expect(rows.contains(row) && !rows.contains(" of once"), "\(rows)")
+  }
+
+  @Test("A cell of the survey that has passed opens a command that repeats its run", .slow)
+  func passedCell() throws {
+    try Tool.within { directory in
+      _ = try hunt([Tool.leaderCrash], "--stages", "survey", "--runs", "1", "--out", "h", in: directory)
+      let page = try String(contentsOfFile: "\(directory)/h/report.html", encoding: .utf8)
+      let file = try #require(page.firstMatch(of: /class="cell passed">.*? run (\S+?)<\/code>/)).1
+      let result = try Tool.run("run", String(file), in: directory)
+      #expect(result.status == 0 && result.output.contains("↯ partition"), "\(result.text)")
+    }
+  }
+
   @Test("An unfinished survey is inconclusive, and resuming or merging shards completes it", .slow)
   func unfinishedSurvey() throws {
     try Tool.within { directory in

@@ -118,7 +118,6 @@ struct FeatureExtractor {
         Site(kind: kind, behavior: behavior, trigger: trigger(), priority: priority ?? kind.defaultPriority))
     }
     indices[behavior] = index
-    sites[index].count += 1
     sites[index].moments.append(moment)
   }
 

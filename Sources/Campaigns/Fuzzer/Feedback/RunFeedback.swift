@@ -20,6 +20,8 @@ package struct RunFeedback: Codable, Sendable {
   /// The time from each outage of the leader until the next election.
   let electionTimes: [CodableDuration]
   let valueNames: [String]
+  /// The number of writes to each kind of file within the fault window, keyed by a glob.
+  private(set) var writtenFiles: [String: Int] = [:]
 
   /// Whether the run belongs in the corpus, because it has sites to explore.
   package var hasSites: Bool { sites.contains { !$0.moments.isEmpty } }
@@ -41,6 +43,10 @@ package struct RunFeedback: Codable, Sendable {
     let end = min(windowEnd, result.failedAt.map { $0 - result.recording.readyAt } ?? windowEnd)
     for index in sites.indices {
       let usable = sites[index].moments.filter { $0.at >= .zero && $0.at < end }
+      let count = usable.count { $0.at >= point.window.lowerBound }
+      if let call = sites[index].trigger, call.event == .after([.write]), let path = call.path, count > 0 {
+        writtenFiles[path, default: 0] += count
+      }
       // A behavior seen only at first startup must stay novel for restarts, where a fault can target it.
       if usable.isEmpty, [.call, .line].contains(sites[index].kind) {
         sites[index].behavior &+= 1

@@ -33,8 +33,6 @@ struct Site: Codable, Sendable {
   /// How much progress the run made, if this is a `progress` site. The hunt replaces the site when it finds one
   /// with a higher score.
   var score: Double?
-  /// The number of times that the run reached this site. `moments` records only a sample of these times.
-  var count = 0
   /// The relative likelihood that a fault at this site exposes a bug.
   var priority: Double
 }

@@ -59,9 +59,7 @@ final class ScheduleBuilder {
     let usefulSteps = point.plan.clockError.count * 30 / point.span.count
     maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
     source = point.faultSource(victims: Self.victims(at: point, own), dependencies: dependencies, draws)
-    source.writtenFiles = knowledge.calls.compactMap { call in
-      call.trigger.event == .after([.write]) ? call.trigger.path.map { ($0, call.count) } : nil
-    }
+    source.writtenFiles = knowledge.writtenFiles.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { ($0, $1) }
     let elections = knowledge.electionTimes.map(\.wrappedValue).sorted()
     let timeouts = knowledge.timeouts.map(\.wrappedValue) + [point.maxOutage].compactMap(\.self)
     let known =
@@ -98,10 +96,12 @@ final class ScheduleBuilder {
       (0..<count).map { _ in draws.index(weighted: weights) }
       + (0..<(outages.isEmpty ? 0 : count)).map { _ in outages[draws.index(weighted: outages.map { weights[$0] })] }
     sources = kinds.map { .kind(point.kinds[$0]) }
-    let actions = point.plan.actions
-    guard !actions.isEmpty, count == 0 || draws.happens(.usesActions) else { return }
-    for _ in 0...draws.below(count + 1) {
-      sources.append(.action(actions[draws.index(weighted: actions.map { Double($0.weight) })]))
+    let requested: [(source: Source, weight: Double)] =
+      point.plan.actions.map { (.action($0), Double($0.weight)) }
+      + point.kinds.filter(point.plan.added.contains).map { (.kind($0), 1) }
+    guard !requested.isEmpty, count == 0 || draws.happens(.usesRequestedFaults) else { return }
+    sources += (0...draws.below(count + 1)).map { _ in
+      requested[draws.index(weighted: requested.map(\.weight))].source
     }
   }
 
@@ -235,7 +235,7 @@ final class ScheduleBuilder {
   /// Returns a random system call trigger. A fault with a fixed time cannot occur between two consecutive calls.
   private func drawTrigger(on node: NodeID, losesPower: Bool) -> FaultTrigger {
     if !knowledge.calls.isEmpty, draws.happens(.knownTrigger) {
-      return draws.one(of: knowledge.calls).trigger.on(node, nth: draws.one(of: [1, 1, 1, 2]))
+      return draws.one(of: knowledge.calls).on(node, nth: draws.one(of: [1, 1, 1, 2]))
     }
     let events: [FaultTrigger.Event] = [
       .before([.sync]), .after([.sync]), .after([.write]), .after([.rename]), .after([.send]),

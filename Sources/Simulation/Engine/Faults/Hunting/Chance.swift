@@ -6,7 +6,7 @@ package enum Chance: Sendable {
   case randomThreads, otherSyncTime, otherLatency, constantLatency, disorderedDatagrams, workloadChanges
   case eachWorkloadChange, moreClients, variedSetting, extremeSetting
   // Schedule
-  case knownTimeScale, usesActions, sparesAreExempt, healingPattern, crashInFirstStart, stopsClients
+  case knownTimeScale, usesRequestedFaults, sparesAreExempt, healingPattern, crashInFirstStart, stopsClients
   // Faults
   case targetsLeader, targetsSeveral, backgroundFault
   case shortCrash, triggeredCrash, triggeredCrashOfOnlyNode, knownTrigger, unsyncedTrigger
@@ -44,7 +44,7 @@ package enum Chance: Sendable {
     case .variedSetting: 3 / 4  // Each setting in `hunt.vary` gets a random value instead of the scenario's.
     case .extremeSetting: 1 / 4  // That value is an end of its range.
     case .knownTimeScale: 3 / 4  // Faults last about as long as a timeout that the hunt has inferred.
-    case .usesActions: 3 / 4  // A run includes the scenario's `actions`.
+    case .usesRequestedFaults: 3 / 4  // A run includes the scenario's `actions` and the kinds in `with`.
     case .sparesAreExempt: 3 / 4  // Faults target only the initial members of a group, not its spares.
     case .healingPattern: 3 / 4  // The episodes of a replicated group follow a healing pattern.
     case .preparation: 2 / 3  // Any other episode begins with a preparation.

@@ -38,8 +38,11 @@ package struct FaultSource {
   package var timeScale = Nanoseconds.zero
   /// The largest allowed jump of a clock; zero if the run has used up its clock error.
   package var clockStep = Nanoseconds.zero
-  /// The glob of each file that the program has written, with the number of writes in one run.
+  /// The glob of each file that the program has written, with its number of writes in one run, the highest first.
   package var writtenFiles: [(path: String, count: Int)] = []
+  /// The first of `writtenFiles`, which usually hold the clients' data.
+  package var busiestFiles: [String] { writtenFiles.prefix(Self.maxBusiestFiles).map(\.path) }
+  private static let maxBusiestFiles = 3
   /// The dependencies that the baseline run has shown, and the nodes on which nothing depends.
   package var targets: [ExperimentTarget] = []
   /// The keys of the fault kinds that the run may use.

@@ -140,21 +140,22 @@ extension Damage: HuntedFault {
   package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
     -> [FaultAction]
   {
-    [source.draws.one(of: variants(on: target, source)).action]
+    guard source.space.isReal else { return [.damage(target, records: 1)] }
+    let files = source.writtenFiles
+    let hitsBusyFile = !files.isEmpty && source.draws.happens(.damagesBusyFile)
+    let path = hitsBusyFile ? files[source.draws.index(weighted: files.map { Double($0.count) })].path : nil
+    return [FaultAction(Damage(hosts: target, records: 1, path: path, kind: source.draws.one(of: Kind.allCases)))]
   }
 
   package static func variants(on target: Selector, _ source: FaultSource) -> [(name: String, action: FaultAction)]
   {
-    var damage = Damage(hosts: target, records: 1)
-    guard source.space.isReal else { return [(key, FaultAction(damage))] }
-    // Client data is usually in the files that a server writes most often.
-    let files = source.writtenFiles
-    if !files.isEmpty, source.draws.happens(.damagesBusyFile) {
-      damage.path = files[source.draws.index(weighted: files.map { Double($0.count) })].path
-    }
-    return Kind.allCases.map { kind in
-      damage.kind = kind
-      return ("\(key) (\(kind.rawValue))", FaultAction(damage))
+    guard source.space.isReal else { return [(key, .damage(target, records: 1))] }
+    let paths: [String?] = source.busiestFiles.isEmpty ? [nil] : source.busiestFiles
+    return paths.flatMap { path in
+      Kind.allCases.map { kind in
+        let name = "\(key) (\(kind.rawValue))" + (path.map { " of \($0)" } ?? "")
+        return (name, FaultAction(Damage(hosts: target, records: 1, path: path, kind: kind)))
+      }
     }
   }
 
