@@ -27,8 +27,6 @@ struct PointRuns {
   /// The values of one measure, indexed by statistic and then by seed.
   struct Observed {
     var unit = ""
-    /// Whether the measure was observed more than once in any run.
-    var isDistribution = false
     var seeds: [Int64] = []
     var values: [[Double]] = Array(repeating: [], count: Statistic.allCases.count)
   }
@@ -36,15 +34,12 @@ struct PointRuns {
   /// Returns the observed values of every measure at this grid point, sorted by measure name.
   func observations() throws -> [(name: String, observed: Observed)] {
     var observed: [String: Observed] = [:]
-    let columns = "seed, name, unit, count, \(ResultSchema.statistics)"
+    let columns = "seed, name, unit, \(ResultSchema.statistics)"
     try select(columns, joining: "measures", "ORDER BY seed") { row in
       let name: String = row[1]
-      let count: Int64 = row[3]
-      guard count > 0 else { return }
       observed[name, default: Observed()].seeds.append(row[0])
       observed[name]!.unit = row[2]
-      if count > 1 { observed[name]!.isDistribution = true }
-      for index in Statistic.allCases.indices { observed[name]!.values[index].append(row[4 + index]) }
+      for index in Statistic.allCases.indices { observed[name]!.values[index].append(row[3 + index]) }
     }
     return observed.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }

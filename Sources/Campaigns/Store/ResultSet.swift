@@ -622,7 +622,7 @@ extension ResultSet {
   }
 
   /// Returns the measures that any run has observed more than once. They have the same statistics at every point.
-  private func distributionNames() throws(ResultError) -> Set<String> {
+  func distributionNames() throws(ResultError) -> Set<String> {
     try read { Set(try $0.map("SELECT DISTINCT name FROM measures WHERE count > 1", []) { $0[0] }) }
   }
 

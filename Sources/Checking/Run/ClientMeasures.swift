@@ -160,10 +160,12 @@ package struct ClientMeasures {
         ?? .zero
     }
     let idle = outages.max { $0.length < $1.length }.map { $0.idleBefore + $0.idleAfter } ?? longestPause
-    return Figures(
+    var figures = Figures(
       .unavailability, outages.map { Double($0.length.count) },
       lowest: outages.map { Double(($0.length - $0.idleAfter).count) },
       resolution: idle > .zero ? Double(idle.count) : nil)
+    figures.defaultsToZero = timeline.attempts.contains { $0.outcome == .ok }
+    return figures
   }
 
   /// Returns the longest period within the workload during which a fault was active and no operation was in flight.

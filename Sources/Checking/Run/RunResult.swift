@@ -149,10 +149,10 @@ extension RunResult {
     summary.faults = recording.faults
     summary.incidents = incidents.map(completed)
     summary.group = group
-    summary.measures = figures.filter { $0.count > 0 }.map { figures in
+    summary.measures = figures.filter { $0.count > 0 || $0.defaultsToZero }.map { figures in
       var measure = Measure(
         name: figures.measure.name, unit: figures.measure.unit.rawValue, count: UInt64(figures.count),
-        values: Statistic.allCases.map { $0.value(of: figures.values) })
+        values: Statistic.allCases.map { figures.value($0) ?? 0 })
       // Omit a measurement error below 10 % of the value.
       measure.resolution = figures.resolution.flatMap { $0 * 10 >= measure[.max] ? $0 : nil }
       return measure

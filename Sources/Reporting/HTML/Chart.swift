@@ -48,7 +48,6 @@ package struct Chart {
     ("#000000", "none"), ("#e69f00", "7 3"), ("#0072b2", "2 3"), ("#cc79a7", "9 3 2 3"), ("#009e73", "12 4"),
     ("#56b4e9", "4 4"), ("#d55e00", "9 3 2 3 2 3"), ("#999999", "1 5"),
   ]
-  package static var maxSeries: Int { styles.count }
   private static let characterWidth = 6.8, lineHeight = 17.0
   private static let left = 76.0, top = 14.0, bottom = 234.0, rightMargin = 28.0, minWidth = 480.0
   /// A series with more points has no markers.
@@ -56,10 +55,18 @@ package struct Chart {
 
   private let x, y: Axis
   private let series: [Series]
+  private let hasLegend: Bool
   private let width: Double
 
-  package init(x: Axis, y: Axis, _ series: [Series]) {
-    (self.x, self.y, self.series) = (x, y, Array(series.prefix(Self.maxSeries)))
+  /// Returns as many charts with the same axes as are needed for the series of each to look different.
+  package static func all(x: Axis, y: Axis, _ series: [Series]) -> [Chart] {
+    stride(from: 0, to: series.count, by: styles.count).map {
+      Chart(x: x, y: y, Array(series[$0...].prefix(styles.count)), hasLegend: series.count > 1)
+    }
+  }
+
+  private init(x: Axis, y: Axis, _ series: [Series], hasLegend: Bool) {
+    (self.x, self.y, self.series, self.hasLegend) = (x, y, series, hasLegend)
     let ticks = x.ticks.count * ((x.ticks.map(\.label.count).max() ?? 0) + 2)
     let longest = ([ticks, x.title.count] + self.series.map(\.name.count)).max() ?? 0
     width = max(Self.minWidth, Self.left + Self.rightMargin * 2 + Double(longest) * Self.characterWidth)
@@ -76,7 +83,7 @@ package struct Chart {
   private var svg: Markup {
     let right = width - Self.rightMargin
     let legendTop = Self.bottom + Self.lineHeight * 3.4
-    let height = legendTop + Self.lineHeight * Double(series.count > 1 ? series.count : 0)
+    let height = legendTop + Self.lineHeight * Double(hasLegend ? series.count : 0)
     var svg: Markup = """
       <svg xmlns="http://www.w3.org/2000/svg" width="\(width)" height="\(height)" viewBox="0 0 \(width) \(height)" \
       role="img"><title>\(y.title) over \(x.title)</title><rect width="\(width)" height="\(height)" fill="#fff"/>
@@ -111,7 +118,7 @@ package struct Chart {
     for point in each.points where each.points.count <= Self.maxMarkers {
       svg += "<circle fill=\"\(color)\" r=\"2.5\" cx=\"\(position(point.x))\" cy=\"\(level(point.y))\"/>"
     }
-    guard series.count > 1 else { return svg }
+    guard hasLegend else { return svg }
     svg += "<path \(stroke) d=\"M\(Self.left - 40) \(legend - 4)h34\"/>"
     return "\(svg)\(Self.text(each.name, x: Self.left, y: legend, anchor: "start"))"
   }

@@ -103,13 +103,13 @@ struct RunTables {
 
   private func measures(_ html: inout Markup) {
     guard !summary.measures.isEmpty else { return }
-    let rows: [[Cell]] = summary.measures.filter { $0.count > 1 }.map { measure in
+    let rows: [[Cell]] = summary.measures.filter { !$0.hasOneValue }.map { measure in
       [.text(measure.name.inWords), .text(HumanFormat.count(measure.count))]
         + [Statistic.p50, .p90, .p99, .max].map {
           .text(HumanFormat.figure(measure[$0], unit: measure.unit))
         } + [.drawing(Self.range(measure))]
     }
-    let single = summary.measures.filter { $0.count == 1 }.map {
+    let single = summary.measures.filter(\.hasOneValue).map {
       "\($0.name.inWords) \(HumanFormat.figure($0[.mean], unit: $0.unit))"
     }
     html.element("section id=\"measures\"") { html in

@@ -126,7 +126,7 @@ package struct TerminalReport {
     }
     let zeros = single.filter { $0[.mean] == 0 }.map(\.name.inWords)
     if !zeros.isEmpty { labeled("zero", [StyledText(zeros.joined(separator: ", "), .faint)]) }
-    let measures = summary.measures.filter { $0.count > 0 && !$0.hasOneValue }
+    let measures = summary.measures.filter { !$0.hasOneValue }
     guard !measures.isEmpty else { return }
     terminal.gap()
     let shown = Statistic.allCases.filter { $0 != .mean }
@@ -169,7 +169,9 @@ package struct TerminalReport {
     guard !all.isEmpty else { return }
     terminal.gap()
     let share = all.count > listed ? " (\(listed) of \(all.count); summary.json has all)" : ""
-    terminal.line([StyledText("No fault was injected. The programs met these differences from Linux\(share):")])
+    terminal.line([
+      StyledText("If the failure occurs only in Faultline, these differences from Linux may be why\(share):")
+    ])
     for sentence in all.suffix(listed) { terminal.line([StyledText("- \(sentence)", .faint)], hanging: 4) }
   }
 
@@ -225,7 +227,7 @@ package struct TerminalReport {
 
 extension Measure {
   /// Whether the measure is a single value and not a distribution.
-  var hasOneValue: Bool { count == 1 }
+  package var hasOneValue: Bool { count <= 1 }
 
   /// A note that the measure is imprecise because operations were infrequent, or nil if they were frequent enough.
   var precision: String? {

@@ -15,6 +15,8 @@ package struct Figures: Hashable, Sendable {
   /// The maximum measurement error of the largest observation, caused by gaps between client requests; nil if the
   /// error is negligible.
   package let resolution: Double?
+  /// Whether the measure is zero if it has no observations. Otherwise it is unknown.
+  package var defaultsToZero = false
 
   package init(
     _ measure: Scenario.Measure, _ values: [Double], unfinished: [Double] = [], lowest: [Double]? = nil,

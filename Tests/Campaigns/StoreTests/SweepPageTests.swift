@@ -87,6 +87,27 @@ struct SweepPageTests {
     }
   }
 
+  private static func page(of points: [String]) throws -> String {
+    try Sets.within { directory in
+      let results = try make(directory, Sets.plan(points: points)) { summary, point, _ in
+        summary.measures = [measure("outage", Double(point))]
+      }
+      return text(try SweepPage(results.summary(), results.distributions()).bytes)
+    }
+  }
+
+  @Test("Unevenly spaced quantities are drawn to scale, unless they span orders of magnitude")
+  func scale() throws {
+    #expect(try Self.page(of: ["a=100ms", "a=200ms", "a=1s"]).contains(">a (s)</text>"))
+    #expect(try Self.page(of: ["a=1ms", "a=10ms", "a=1s"]).contains(">10ms</text>"))
+  }
+
+  @Test("Series that one chart cannot tell apart continue in another one")
+  func manySeries() throws {
+    let page = try Self.page(of: (1...9).map { "a=\($0)" })
+    #expect((1...9).allSatisfy { page.contains(">a=\($0)</text>") })
+  }
+
   @Test("The comparison report starts with new failures and regressed measures")
   func comparisonPage() throws {
     try Sets.within { directory in

@@ -156,6 +156,14 @@ struct VerdictTests {
     }
   }
 
+  @Test("A run without an outage has an unavailability of zero, so that the mean of a sweep includes it")
+  func noOutage() throws {
+    let result = try Self.run(Self.text("[safety]", workload: "{clients: 2, rate: 100/s, start: 1s}"))
+    let measures = result.summary(version: "1", replay: "").measures
+    let outages = try #require(measures.first { $0.name == "unavailability" })
+    #expect(outages.count == 0 && outages[.max] == 0)
+  }
+
   @Test("A bound on unavailability holds if clients never waited")
   func neverSilent() throws {
     let workload = "{clients: 8, rate: 800/s, mix: {put: 100%}, start: 1s, stop: 9s}"

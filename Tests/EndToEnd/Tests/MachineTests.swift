@@ -181,7 +181,7 @@ struct MachineTests {
       "nodes: 1, server: {command: sh /scenario/node.sh}", files: ["node.sh": "stat -f /data; sleep 3; exit 1"])
     let options = ["--seeds", "1..2", "--set", "duration=5s", "--set", "faults=[{at: 1s, for: 1s, pause: n1}]"]
     let result = try Tool.run(["run", "run.yaml", "--no-report"] + options, in: workspace.directory)
-    #expect(result.status == 1 && !result.text.contains("No fault was injected"), "\(result.text)")
+    #expect(result.status == 1 && !result.text.contains("differences from Linux"), "\(result.text)")
   }
 
   @Test("Identifiers that differ in their leading zeros are different")

@@ -10,6 +10,7 @@ package enum Comparison {
     var pairing = try Pairing(before, after)
     var verdicts: [SweepComparison.Verdicts] = []
     var differences: [SweepComparison.Difference] = []
+    let distributions = try before.distributionNames().union(after.distributionNames())
     for pair in pairing.points {
       let found = try self.verdicts(pair)
       guard found.pairs > 0 else {
@@ -17,7 +18,7 @@ package enum Comparison {
         continue
       }
       verdicts.append(found)
-      differences += try self.differences(pair)
+      differences += try self.differences(pair, distributions: distributions)
     }
     guard !verdicts.isEmpty else {
       throw .bad(
@@ -128,7 +129,9 @@ package enum Comparison {
 
   // MARK: Measures
 
-  private static func differences(_ pair: PointPair) throws(ResultError) -> [SweepComparison.Difference] {
+  private static func differences(_ pair: PointPair, distributions: Set<String>) throws(ResultError)
+    -> [SweepComparison.Difference]
+  {
     let old = try observations(pair.before)
     let new = try observations(pair.after)
     var differences: [SweepComparison.Difference] = []
@@ -136,7 +139,7 @@ package enum Comparison {
       guard let after = new.first(where: { $0.name == name })?.observed else { continue }
       let common = indices(before.seeds, after.seeds)
       guard !common.isEmpty else { continue }
-      let isDistribution = before.isDistribution || after.isDistribution
+      let isDistribution = distributions.contains(name)
       for statistic in isDistribution ? Statistic.allCases : [.mean] {
         let values = common.map { (before.values[statistic.index][$0.0], after.values[statistic.index][$0.1]) }
         let distances = values.map { $0.1 - $0.0 }

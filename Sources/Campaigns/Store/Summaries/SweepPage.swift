@@ -91,10 +91,8 @@ package struct SweepPage {
       html.element("div class=\"charts\"") { html in for chart in all { html += chart.figure } }
     }
     let hasFailed = charts.points.contains { $0.verdicts.failing > 0 }
-    write([hasFailed ? failures : nil].compactMap(\.self) + first.flatMap(charts.charts), &html)
-    html.note(
-      "Curves over a setting show the mean over the seeds. Bands are 95 % confidence intervals. A chart has at most "
-        + "\(Chart.maxSeries) series.")
+    write((hasFailed ? failures : []) + first.flatMap(charts.charts), &html)
+    html.note("Curves over a setting show the mean over the seeds. Bands are 95 % confidence intervals.")
     expectations(charts.points, &html)
     html.element("details") { html in
       html.element("summary", "Other measures")
