@@ -54,12 +54,10 @@ extension Shrinker {
         continue
       }
       _ = minimize(nemesis.branches, "branches") { scenario, branches in
-        var scenario = scenario
-        var nemesis = nemesis
         guard !branches.isEmpty else { return scenario }
+        var nemesis = nemesis
         nemesis.branches = branches
-        scenario.faults[index].schedule = .repeating(nemesis)
-        return scenario
+        return scenario.changed { $0.faults[index].schedule = .repeating(nemesis) }
       }
     }
   }
@@ -93,9 +91,7 @@ extension Shrinker {
 
   mutating func minimizeChoices() {
     _ = minimize(best.scenario.choices, "choices") { scenario, choices in
-      var scenario = scenario
-      scenario.choices = choices
-      return scenario
+      scenario.changed { $0.choices = choices }
     }
   }
 }

@@ -224,7 +224,7 @@ package struct Shrinker {
   /// reproduce the failure. Returns nil if every seed reproduces it.
   private mutating func counterexample() -> UInt64? {
     let seeds = (1...50).map { UInt64($0) }
-    let failing = failingSeeds(of: best.scenario, among: seeds)
+    let failing = failingSeeds(among: seeds)
     return shouldContinue ? seeds.first { !failing.contains($0) } : nil
   }
 
@@ -239,11 +239,11 @@ package struct Shrinker {
     return found?.index
   }
 
-  /// Returns the seeds with which a scenario reproduces the failure, as far as there is time to try them.
-  mutating func failingSeeds(of scenario: Scenario, among seeds: [UInt64]) -> [UInt64] {
+  /// Returns the seeds with which the best scenario reproduces the failure, as far as there is time to try them.
+  private mutating func failingSeeds(among seeds: [UInt64]) -> [UInt64] {
     let own = exchange(&test.witnesses, with: [])
     defer { test.witnesses = own }
-    let candidates = seeds.map { seed in scenario.changed { $0.seed = seed } }
+    let candidates = seeds.map { seed in best.scenario.changed { $0.seed = seed } }
     return attempt(candidates, hasTimeLimit: true, untilOne: false).map { seeds[$0.index] }
   }
 
@@ -575,8 +575,7 @@ extension Shrinker {
   /// Returns how many of the sampled seeds reproduce the failure; nil if there was no time to try all of them.
   private mutating func reproductions() -> Int? {
     guard shouldContinue else { return nil }
-    let failing = failingSeeds(
-      of: best.scenario, among: (1...Self.sampledSeeds).map { best.scenario.seed &+ UInt64($0) })
+    let failing = failingSeeds(among: (1...Self.sampledSeeds).map { best.scenario.seed &+ UInt64($0) })
     return shouldContinue ? failing.count : nil
   }
 

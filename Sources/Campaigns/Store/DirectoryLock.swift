@@ -7,19 +7,12 @@ package final class DirectoryLock {
   private let descriptor: Int32
 
   /// Creates the directory if needed and acquires the lock without blocking.
-  ///
-  /// - Parameter holder: the name used for the competing command in the error message.
-  package init(_ directory: String, holder: String = "campaign") throws(ResultError) {
-    do {
-      try ConfinedPath(directory).createDirectory()
-    } catch {
-      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
-    }
+  package init(_ directory: String) throws(ResultError) {
+    try ResultSet.createDirectory(directory)
     descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { throw .inputOutput(path: directory, String(cString: strerror(errno))) }
     guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-      close(descriptor)
-      throw .inputOutput(path: directory, "another \(holder) is writing to this directory")
+      throw .inputOutput(path: directory, "another campaign is writing to this directory")
     }
   }
 

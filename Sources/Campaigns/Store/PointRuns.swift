@@ -73,9 +73,8 @@ struct PointRuns {
     return try select(columns, joining: "expectations", "GROUP BY place, name ORDER BY place, name") { row in
       let passed: Int = row[1]
       let violated: Int = row[2]
-      let inconclusive: Int = row[3]
       return SweepSummary.Expectation(
-        name: row[0], passed: passed, violated: violated, inconclusive: inconclusive,
+        name: row[0], passed: passed, violated: violated, inconclusive: row[3],
         violatedShare: .share(violated, of: passed + violated))
     }
   }

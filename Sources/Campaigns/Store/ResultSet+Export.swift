@@ -130,12 +130,7 @@ extension ResultSet {
 
   /// Formats a CSV record according to RFC 4180, but terminated by LF instead of CRLF.
   package static func line(_ fields: [String]) -> [UInt8] {
-    var line: [UInt8] = []
-    for (number, field) in fields.enumerated() {
-      if number > 0 { line.append(UInt8(ascii: ",")) }
-      line.append(contentsOf: quoted(field).utf8)
-    }
-    line.append(UInt8(ascii: "\n"))
-    return line
+    let record = fields.map(Self.quoted).joined(separator: ",")
+    return Array("\(record)\n".utf8)
   }
 }

@@ -26,11 +26,7 @@ extension ResultSet {
     }
     // The shards of a hunt usually start from the merged results of the previous one.
     let allowsCopies = replaces || kind != .sweep
-    do {
-      try ConfinedPath(directory).createDirectory()
-    } catch {
-      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
-    }
+    try createDirectory(directory)
     let partial = "\(directory)/.\(fileName).\(getpid()).partial"
     try? FileManager.default.removeItem(atPath: partial)
     do throws(ResultError) {

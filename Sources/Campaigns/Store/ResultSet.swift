@@ -42,11 +42,7 @@ package struct ResultSet: Sendable {
 
   /// Opens the result set in a directory, or creates it if there is none yet.
   package static func openOrCreate(_ directory: String, kind: Kind = .sweep) throws(ResultError) -> ResultSet {
-    do {
-      try ConfinedPath(directory).createDirectory()
-    } catch {
-      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
-    }
+    try createDirectory(directory)
     let set = ResultSet(directory: directory, file: try connect(path(in: directory), readOnly: false))
     // A full disk or a kill before the first transaction leaves an empty file, which SQLite treats as a new database.
     if try set.read(Self.isEmpty) {
@@ -56,6 +52,14 @@ package struct ResultSet: Sendable {
     }
     guard case let found = try set.kind(), found != kind else { return set }
     throw .bad(path: directory, "contains the results of `\(found.rawValue)`; choose another directory with --out")
+  }
+
+  static func createDirectory(_ directory: String) throws(ResultError) {
+    do {
+      try ConfinedPath(directory).createDirectory()
+    } catch {
+      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
+    }
   }
 
   /// Deletes the result set in a directory, even if it is damaged.
@@ -698,12 +702,10 @@ extension ResultSet {
         let point: Int = row[3]
         guard set.points.indices.contains(point) else { return nil }
         let seed: Int64 = row[4]
-        var group = SweepSummary.Group(
+        return SweepSummary.Group(
           scenario: set.scenario, verdict: try row.verdict(0), fingerprint: row[1], seeds: row[2],
           settings: set.points[point].settings, seed: seed, sentence: row[5],
-          replay: "\(set.points[point].command) --seed \(seed)")
-        group.digest = row[6]
-        return group
+          replay: "\(set.points[point].command) --seed \(seed)", digest: row[6])
       }.compactMap { $0 }
     }
     return groups.sorted {

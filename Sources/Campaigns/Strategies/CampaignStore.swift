@@ -141,7 +141,7 @@ final class CampaignStore {
   /// Lets Slurm run the shards of the command, and continues with their merged results.
   func run(on slurm: Slurm) throws -> Executor.Stop {
     try flush()
-    let stop = try slurm.run(from: results, options)
+    let stop = try slurm.run(options)
     results = try ResultSet.open(options.directory, readOnly: false)
     return stop
   }

@@ -313,10 +313,9 @@ private final class HuntSearch: Strategy {
 
   /// Writes the uncalled functions to a file, and returns a sentence each about what was reached and what was not.
   private func coverage() throws -> (behaviors: String?, gap: String?) {
-    guard !failsBeforeFaults else { return (nil, nil) }
-    let seen = Set(baselineBehaviors + trials.stored.ledger.runs.flatMap { $0.record.feedback?.behaviors ?? [] })
     // A simulated program has no behaviors.
-    guard let files = baseline.files else { return (nil, nil) }
+    guard !failsBeforeFaults, let files = baseline.files else { return (nil, nil) }
+    let seen = Set(baselineBehaviors + trials.stored.ledger.runs.flatMap { $0.record.feedback?.behaviors ?? [] })
     let behaviors =
       "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(baselineBehaviors.count) of them without faults."
     var counts: [String] = []

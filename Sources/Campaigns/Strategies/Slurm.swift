@@ -31,8 +31,8 @@ package struct Slurm {
     "\(directory)/parts/\(number)"
   }
 
-  /// Blocks until the merged results have replaced `results`, or Ctrl-C has canceled the jobs.
-  func run(from results: ResultSet, _ options: CampaignOptions) throws -> Executor.Stop {
+  /// Blocks until the merged results have replaced the stored ones, or Ctrl-C has canceled the jobs.
+  func run(_ options: CampaignOptions) throws -> Executor.Stop {
     let directory = URL(fileURLWithPath: options.directory).path
     let jobs = Jobs(directory: "\(directory)/slurm", options: sbatch)
     // Slurm opens the log files itself, so check for symlinks first.

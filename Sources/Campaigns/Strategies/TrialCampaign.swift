@@ -236,12 +236,10 @@ extension Encodable {
 }
 
 extension HuntReport {
-  package var json: Data { get throws { try snakeCaseJSON } }
-
   /// Writes the report as HTML, JSON and Markdown.
   package func write(to directory: String) throws {
     try OutputFile.write(HuntPage(self).bytes, to: "\(directory)/\(HTMLReportFile.name)")
-    try OutputFile.write(json, to: "\(directory)/report.json")
+    try OutputFile.write(snakeCaseJSON, to: "\(directory)/report.json")
     try OutputFile.write(markdown.utf8, to: "\(directory)/summary.md")
   }
 }

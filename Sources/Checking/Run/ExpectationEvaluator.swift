@@ -371,7 +371,7 @@ struct ExpectationEvaluator {
   /// Returns the length of the longest period in which real clients were idle, if it exceeds `bound`, and otherwise
   /// nil. An outage that violates the bound could go unnoticed during such a period.
   private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
-    guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
+    guard clients.isReal else { return nil }
     let pause = clients.longestUnobserved(of: bound.operations)
     return Double(pause.count) > bound.bound.number ? pause : nil
   }

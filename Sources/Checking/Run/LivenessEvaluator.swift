@@ -13,33 +13,22 @@ struct LivenessEvaluator {
   /// its failure. A removed member may go on to forward requests until its election timeout.
   private static let timeToClearAction = Nanoseconds.seconds(5)
 
-  private let run: Run
-  private let clients: ClientMeasures
-  private let processes: ProcessReport?
-  private let interrupted: [InterruptedAction]
-
-  init(_ run: Run, _ clients: ClientMeasures, _ processes: ProcessReport?, interrupted: [InterruptedAction]) {
-    self.run = run
-    self.clients = clients
-    self.processes = processes
-    self.interrupted = interrupted
-  }
-
-  private var occurrences: [FaultRecord.Occurrence] { clients.faults }
+  let run: Run
+  let clients: ClientMeasures
+  let processes: ProcessReport?
+  let interrupted: [InterruptedAction]
 
   /// Evaluates the default checks, and returns one finding for each different failure.
   func findings(covering faults: FaultsToCover) -> [Finding] {
     guard let processes, let report = processes.settling, processes.limit == nil else { return [] }
     let failures = (hungTests + report.failures).filter { !run.scenario.settle.skipped.contains($0.check) }
     guard !failures.isEmpty else {
-      return [service.map { Finding(Finding.service, $0, covering: faults) }].compactMap(\.self).filter {
-        $0.outcome != .passed
-      }
+      guard let service else { return [] }
+      return [Finding(Finding.service, service, covering: faults)].filter { $0.outcome != .passed }
     }
     let findings = failures.map { finding(for: $0, report) }
     let violated = findings.filter { $0.outcome == .violated }
-    var reported: Set<String> = []
-    return (violated.isEmpty ? findings : violated).filter { reported.insert($0.symptom?.id ?? $0.name).inserted }
+    return (violated.isEmpty ? findings : violated).grouped { $0.symptom?.id ?? $0.name }.map(\.elements[0])
   }
 
   private func finding(for failure: SettleReport.Failure, _ report: SettleReport) -> Finding {
@@ -88,7 +77,7 @@ struct LivenessEvaluator {
       if !silent.isEmpty { return "\(silent.map { names[$0] }.listed) reported no operation" }
     }
     // Generated faults may begin at any time.
-    guard run.requiredFaults == .all, let firstFault = occurrences.map(\.from).min() else { return nil }
+    guard run.requiredFaults == .all, let firstFault = clients.faults.map(\.from).min() else { return nil }
     return timeline.filter { $0.ended < firstFault }.unserved.first.map { subject, attempts in
       "no \(subject.phrase(names)) succeeded before the first fault, at \(HumanFormat.moment(firstFault.nanoseconds))"
         + lastError(of: attempts)
@@ -99,7 +88,7 @@ struct LivenessEvaluator {
   private var hungTests: [SettleReport.Failure] {
     let timedOut = clients.operations.filter { $0.name == "test" && $0.error?.clues == FailureReason.timeout.clues }
     return timedOut.compactMap { test in
-      let lastFault = occurrences.filter { $0.from < test.ended }.map { $0.until ?? test.ended }.max() ?? .zero
+      let lastFault = clients.faults.filter { $0.from < test.ended }.map { $0.until ?? test.ended }.max() ?? .zero
       let length = test.ended - test.invoked
       guard test.ended - lastFault >= length / 2 else { return nil }
       let start = HumanFormat.moment(test.invoked.nanoseconds)
@@ -122,7 +111,7 @@ struct LivenessEvaluator {
 
   /// Many actions fail during faults, so they would hide most liveness bugs if each of them counted until the end.
   private func actionCause(of failure: SettleReport.Failure) -> String? {
-    let ends = occurrences.filter { $0.failure != nil }.map { $0.until ?? clients.end }
+    let ends = clients.faults.filter { $0.failure != nil }.map { $0.until ?? clients.end }
     guard let lastEnd = ends.max(), let lastWorkedAt = failure.lastWorkedAt,
       lastWorkedAt >= lastEnd + Self.timeToClearAction
     else { return unfinishedActionCause }

@@ -67,20 +67,6 @@ package struct Run: Sendable {
     return scenario.changed { if let prepared { $0.workload?.operations = prepared } }
   }
 
-  /// How far a run has progressed.
-  package struct Progress: Sendable {
-    package let now: Instant
-    package let events: UInt64
-    /// The digest of all events so far.
-    package let digest: Digest
-
-    init(_ checkpoint: Checkpoint) {
-      now = checkpoint.at
-      events = checkpoint.events
-      digest = checkpoint.digest
-    }
-  }
-
   package typealias Interrupted = FaultlineScenarios.Interrupted
 
   /// Runs the scenario to completion and evaluates its expectations.
@@ -93,7 +79,7 @@ package struct Run: Sendable {
   ///   - output: receives the output lines of real processes as they are written.
   /// - Throws: `Interrupted` if `progress` returned false.
   package func perform(
-    rendersReport: Bool = false, progress: @escaping (Progress) -> Bool = { _ in true },
+    rendersReport: Bool = false, progress: @escaping (Checkpoint) -> Bool = { _ in true },
     log: (([LogEntry]) -> Void)? = nil, output: (([ProcessOutput.Line]) -> Void)? = nil
   ) throws(Interrupted) -> RunResult {
     let traces = rendersReport && scenario.cluster.program.kind.usesRealProcesses
@@ -112,7 +98,7 @@ package struct Run: Sendable {
     let traces: Bool
     let log: (([LogEntry]) -> Void)?
     let output: (([ProcessOutput.Line]) -> Void)?
-    let progress: (Progress) -> Bool
+    let progress: (Checkpoint) -> Bool
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> RunResult? where J.Watched == P {
       var tape = TapeRecorder()
@@ -132,7 +118,7 @@ package struct Run: Sendable {
           let written = lines.map { LogEntry($0, of: simulation.plan.names[$0.process], in: simulation.events) }
           log(simulation.takeLog() + written)
         }
-        guard progress(Progress(checkpoint)) else { return nil }
+        guard progress(checkpoint) else { return nil }
         let hasTrace = traces && simulation.events <= Run.maxRenderedEvents
         if traces, !hasTrace { simulation.dropTrace() }
         if stop == .reached, simulation.now < simulation.end { continue }
@@ -143,9 +129,7 @@ package struct Run: Sendable {
         let isTooCostly = overrun.flatMap { run.costLimit?.knownOverruns.contains($0) } ?? false
         guard stop != .budget || simulation.events >= run.budget || isTooCostly else { continue }
         simulation.endSpans()
-        var result = run.result(simulation, stop, checkpoints: tape.checkpoints) {
-          progress(Progress(checkpoint))
-        }
+        var result = run.result(simulation, stop, checkpoints: tape.checkpoints) { progress(checkpoint) }
         result?.overrun = overrun
         result?.wasTooCostly = isTooCostly && stop == .budget
         if hasTrace { result?.recordedTrace = RecordedTrace(events: simulation.eventTrace()) }
@@ -241,7 +225,8 @@ package struct Run: Sendable {
     let evaluation = HistoryEvaluation(
       scenario, recording, besides: processes?.monitoringReads ?? [], settling: processes?.settling,
       until: simulation.now)
-    let liveness = LivenessEvaluator(self, clients, processes, interrupted: simulation.interruptedActions)
+    let liveness = LivenessEvaluator(
+      run: self, clients: clients, processes: processes, interrupted: simulation.interruptedActions)
     let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     var found = checker.violations + evaluation.violations
     if isComplete, isReplayable, let violation = checker.checkPolicy(programs, at: simulation.now) {
@@ -321,7 +306,7 @@ package struct Run: Sendable {
       result.findings[first].detail += " (\(remark))"
     }
     if let explanation {
-      let restarts = recording.faults.flatMap(\.occurrences).filter { $0.action?.stopsProcesses == true }
+      let restarts = clients.faults.filter { $0.action?.stopsProcesses == true }
       let hadRestart = restarts.contains { $0.from.nanoseconds <= explanation.culprit.end ?? .max }
       result.registerSymptoms = RegisterSymptoms.all(in: evaluation.history, explanation, hadRestart: hadRestart)
     }
@@ -550,7 +535,7 @@ extension Run {
   /// - Parameter progress: called periodically; returns false to stop the run.
   /// - Returns: the trace and the final checkpoint; nil if the run was stopped.
   package func trace(
-    progress: @escaping (Progress) -> Bool = { _ in true }
+    progress: @escaping (Checkpoint) -> Bool = { _ in true }
   ) -> (trace: EventTrace, end: Checkpoint)? {
     scenario.simulate(
       seed: seed, eventRecording: .trace,
@@ -559,7 +544,7 @@ extension Run {
 
   private struct Tracing: SimulationVisitor {
     let budget: UInt64
-    let progress: (Progress) -> Bool
+    let progress: (Checkpoint) -> Bool
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> (trace: EventTrace, end: Checkpoint)?
     where J.Watched == P {
@@ -567,7 +552,7 @@ extension Run {
         let left = min(simulation.eventsBetweenChecks, budget - simulation.events)
         let stop = J.run(&simulation, until: simulation.end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
-        guard progress(Progress(checkpoint)) else { return nil }
+        guard progress(checkpoint) else { return nil }
         if stop == .reached, simulation.now < simulation.end { continue }
         if stop != .budget || simulation.events >= budget { return (simulation.eventTrace(), checkpoint) }
       }

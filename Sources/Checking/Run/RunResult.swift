@@ -440,8 +440,7 @@ private struct LossSearch {
     let all = faults.flatMap { fault in
       fault.losses.map { (loss: $0, at: fault.from) }
     }
-    var seen: Set<LostChange.Subject> = []
-    return all.filter { seen.insert($0.loss.subject).inserted }
+    return all.grouped { $0.loss.subject }.map { $0.elements[0] }
   }
 
   /// Describes the data losses that caused the run to fail. Returns nil if the run does not pass even when it is
@@ -526,10 +525,7 @@ private struct NewErrors {
     // hang.
     let exception = new.firstIndex { $0[0].text.contains(/^[\w.$]*(Error|Exception)\b|^panic/) }
     let frequent = new.indices.max { new[$0].count < new[$1].count }
-    var seen: Set<Int> = []
-    let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).filter {
-      seen.insert($0).inserted
-    }
+    let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).distinct
     clauses = chosen.prefix(Self.maxLines).enumerated().map { position, index in
       let line = new[index][0]
       let count = new[index].count

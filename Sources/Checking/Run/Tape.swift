@@ -5,6 +5,7 @@ import FaultlineScenarios
 package struct Checkpoint: Hashable, Sendable {
   package let events: UInt64
   package let at: Instant
+  /// The digest of all events so far.
   package let digest: Digest
 }
 
@@ -60,12 +61,10 @@ package struct TapeVerifier: Sendable {
   package init(_ tape: Tape) { self.tape = tape }
 
   /// Compares the run's progress with the next checkpoint. Returns false if the run diverged from the tape.
-  package mutating func follows(_ progress: Run.Progress) -> Bool {
+  package mutating func follows(_ progress: Checkpoint) -> Bool {
     guard next < tape.checkpoints.count, tape.checkpoints[next].events <= progress.events else { return true }
     let expected = tape.checkpoints[next]
-    let isSame =
-      expected.events == progress.events && expected.at == progress.now && expected.digest == progress.digest
-    guard isSame else {
+    guard progress == expected else {
       drift = TapeDivergence(
         after: next > 0 ? tape.checkpoints[next - 1] : nil, by: expected, found: progress.digest)
       return false

@@ -116,16 +116,9 @@ final class ClientProgram {
 /// The store whose methods a program implements.
 struct ProgramStore: Store {
   let session: ClientSession
-  private let program: ClientProgram
-  private let methods: [String]
-  private unowned let host: HostContext
-
-  init(_ program: ClientProgram, methods: [String], _ session: ClientSession, on host: HostContext) {
-    self.program = program
-    self.methods = methods
-    self.session = session
-    self.host = host
-  }
+  let program: ClientProgram
+  let methods: [String]
+  unowned let host: HostContext
 
   mutating func perform(_ request: ClientRequest) throws -> Value {
     // Otherwise the next commit would include the writes of a transaction that was reported as failed.

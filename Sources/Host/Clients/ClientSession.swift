@@ -114,8 +114,7 @@ final class ClientSession {
   }
 
   private func address(of host: String) throws -> UInt32 {
-    let octets = host.split(separator: ".").map { UInt8($0) }
-    if octets.count == 4, !octets.contains(nil) { return octets.reduce(0) { $0 << 8 | UInt32($1 ?? 0) } }
+    if let ip = SocketAddress.parseIP(host) { return ip }
     switch try call({ resolve(host) }) as NameLookup {
     case .found(let addresses, let delay):
       try sleep(for: delay)

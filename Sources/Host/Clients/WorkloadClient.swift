@@ -127,7 +127,7 @@ package final class WorkloadClient: Client {
   private func continueCall(on host: HostContext) throws {
     if connections == nil, let program, let methods = program.storeMethods {
       connections = ServerConnections(setup, firstServer: nil, on: host) { [unowned host] in
-        ProgramStore(program, methods: methods, $0, on: host)
+        ProgramStore(session: $0, program: program, methods: methods, host: host)
       }
     }
     let result = try connections?.perform(current?.request)

@@ -202,42 +202,43 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func finish(at end: Instant) {
     checkExits(at: end, isAtEnd: violations.isEmpty)
-    if let host, host.lifecycle.isReady,
-      let reason = host.lifecycle.membership?.inconclusiveReason ?? host.lifecycle.healing?.inconclusiveReason
-    {
-      report.inconclusiveReasons.append(host.context.secrets.sanitized(reason))
-    }
-    if let settings = serviceSettings, let log = callLog, let host, let readyAt {
-      report.calls = log.calls
-      report.dependencies =
-        DependencyFinder(settings: settings, log: log, hosts: host.lifecycle.allHosts, period: readyAt..<end)
-        .dependencies
-    }
-    report.valueNames = host?.configuration.monitor.missing.reported ?? []
-    report.invariants = host?.configuration.monitor.results ?? [:]
-    report.inconclusiveReasons += host?.configuration.monitor.missing.inconclusiveReasons ?? []
-    report.tests = host?.lifecycle.suite?.results
-    report.writtenFiles = host?.lifecycle.suite?.writtenFiles ?? [:]
-    if let host {
-      report.inconclusiveReasons += (host.lifecycle.suite?.inconclusiveReasons ?? []).map(
-        host.context.secrets.sanitized)
-    }
-    if let host, host.ledger.isComplete { report.settling = host.ledger.report }
-    if let host {
-      report.unreachedTriggers = host.configuration.triggers.inconclusiveReasons { host.cluster.names[$0.index] }
-    }
-    report.inconclusiveReasons +=
-      (maelstrom?.inconclusiveReasons(at: end) ?? []) + collector.inconclusiveReasons
-      + (host?.lifecycle.inconclusiveReasons ?? [])
-    report.inconclusiveReasons += host?.lifecycle.volumes.inconclusiveReasons ?? []
+    if let host { recordResults(sharedBy: host, at: end) }
+    report.inconclusiveReasons += (maelstrom?.inconclusiveReasons(at: end) ?? []) + collector.inconclusiveReasons
+    guard let lifecycle = host?.lifecycle else { return }
+    report.inconclusiveReasons += lifecycle.inconclusiveReasons + lifecycle.volumes.inconclusiveReasons
     if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.history.hasLostPower) {
       report.inconclusiveReasons.append(
         "\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
     }
-    if let notReadyReason = host?.lifecycle.notReadyReason { report.giveUp(notReadyReason) }
+    if let notReadyReason = lifecycle.notReadyReason { report.giveUp(notReadyReason) }
     guard violations.isEmpty, let (_, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
     report.giveUp(
       "\(name) never started its server, because its setup command was still running when the run ended")
+  }
+
+  private mutating func recordResults(sharedBy host: ClusterHost, at end: Instant) {
+    let lifecycle = host.lifecycle
+    if lifecycle.isReady,
+      let reason = lifecycle.membership?.inconclusiveReason ?? lifecycle.healing?.inconclusiveReason
+    {
+      report.inconclusiveReasons.append(host.context.secrets.sanitized(reason))
+    }
+    if let settings = serviceSettings, let log = callLog, let readyAt {
+      report.calls = log.calls
+      report.dependencies =
+        DependencyFinder(settings: settings, log: log, hosts: lifecycle.allHosts, period: readyAt..<end)
+        .dependencies
+    }
+    report.valueNames = host.configuration.monitor.missing.reported
+    report.invariants = host.configuration.monitor.results
+    report.inconclusiveReasons += host.configuration.monitor.missing.inconclusiveReasons
+    if let suite = lifecycle.suite {
+      report.tests = suite.results
+      report.writtenFiles = suite.writtenFiles
+      report.inconclusiveReasons += suite.inconclusiveReasons.map(host.context.secrets.sanitized)
+    }
+    if host.ledger.isComplete { report.settling = host.ledger.report }
+    report.unreachedTriggers = host.configuration.triggers.inconclusiveReasons { host.cluster.names[$0.index] }
   }
 
   package func checkPolicy(_ programs: [Watched], at end: Instant) -> Violation? {

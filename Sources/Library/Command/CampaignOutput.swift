@@ -46,7 +46,7 @@ extension CampaignArguments {
 extension ReportArguments {
   func show(_ report: HuntReport, in directory: String) throws {
     if let junit { try OutputFile.write(report.junit(in: directory).utf8, to: junit) }
-    guard format == .text else { return try Terminal.write(Array(report.json)) }
+    guard format == .text else { return try Terminal.write(Array(report.snakeCaseJSON)) }
     try Terminal.print(report.text(in: directory, failuresOnly: quiet))
   }
 }

@@ -7,11 +7,6 @@ import FaultlineText
 import Foundation
 
 /// The tables to make of a sweep's results.
-struct TableSelection {
-  var measures: MeasureNames?
-  var csv: String?
-}
-
 struct TableArguments: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -24,13 +19,11 @@ struct TableArguments: ParsableArguments {
 
   @Option(help: ArgumentHelp("Also write the results as CSV to this file.", valueName: "file"))
   var csv: String?
-
-  var selection: TableSelection { TableSelection(measures: measures, csv: csv) }
 }
 
 extension ReportArguments {
   /// Prints the stored results of any campaign, and returns its exit code.
-  fileprivate func show(_ results: ResultSet, _ tables: TableSelection) throws -> Int32 {
+  fileprivate func show(_ results: ResultSet, _ tables: TableArguments) throws -> Int32 {
     guard try results.kind() == .sweep else {
       guard tables.measures == nil, tables.csv == nil else {
         throw ValidationError(
@@ -45,15 +38,15 @@ extension ReportArguments {
     return summary.exitCode
   }
 
-  func show(_ results: ResultSet, _ summary: SweepSummary, _ tables: TableSelection) throws {
+  func show(_ results: ResultSet, _ summary: SweepSummary, _ tables: TableArguments?) throws {
     var summary = summary
     let failures = SweepFailureStore(in: results.directory)
     for (index, group) in summary.groups.enumerated() {
       summary.groups[index].artifacts = failures.directory(
         scenario: group.scenario, seed: group.seed, digest: group.digest)
     }
-    let table = tables.measures.map { MeasureTable(summary, measures: $0.names) }
-    if let csv = tables.csv {
+    let table = tables?.measures.map { MeasureTable(summary, measures: $0.names) }
+    if let csv = tables?.csv {
       try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
     }
     if let junit {
@@ -90,7 +83,7 @@ struct ResultsCommand: ParsableCommand {
   @OptionGroup var tables: TableArguments
 
   func run() throws {
-    let code = try output.show(ResultSet.open(directory), tables.selection)
+    let code = try output.show(ResultSet.open(directory), tables)
     if code != 0 { throw ExitCode(code) }
   }
 }
@@ -129,7 +122,7 @@ struct MergeCommand: ParsableCommand {
       try ResultSet.open(out, readOnly: false).noteShards(of: directories.map { try ResultSet.open($0) })
       try HuntReport(whole).write(to: out)
     }
-    let code = try output.show(whole, tables.selection)
+    let code = try output.show(whole, tables)
     if code != 0 { throw ExitCode(code) }
   }
 }

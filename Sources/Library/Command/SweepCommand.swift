@@ -58,14 +58,14 @@ struct SweepCommand: ParsableCommand {
     var options = try campaign.options(in: out ?? "results/sweeps/\(name)", reports: [tables.csv])
     options.workers.timeout = timeout.duration
     options.workers.memory = memory.bytes
-    try campaign.sweep(grid, options, retries: retry, tables.selection)
+    try campaign.sweep(grid, options, retries: retry, tables)
   }
 }
 
 extension CampaignArguments {
   /// Runs a sweep, prints its results, and ends the command with its verdict.
   func sweep(
-    _ grid: SweepGrid, _ options: CampaignOptions, retries: Bool = false, _ tables: TableSelection = .init()
+    _ grid: SweepGrid, _ options: CampaignOptions, retries: Bool = false, _ tables: TableArguments? = nil
   ) throws {
     var sweep = Sweep(grid, options)
     sweep.retries = retries

@@ -59,7 +59,8 @@ extension RunStore.File {
         RunStore.File("anomaly.txt", Array(($0.text + "\n").utf8)),
       ]
     }
-    let output = recording.output.lines.isEmpty ? [] : [RunStore.File(OutputLog.name, OutputLog.file(recording))]
+    let log = OutputLog.bytes(of: recording.output.lines, processes: recording.processes)
+    let output = log.isEmpty ? [] : [RunStore.File(OutputLog.name, log)]
     let written = result.writtenFiles.sorted { $0.key < $1.key }.map {
       RunStore.File("\(RunStore.writtenDirectory)/\($0)", $1)
     }

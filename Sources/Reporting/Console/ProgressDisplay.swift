@@ -74,13 +74,13 @@ package final class ProgressDisplay: Sendable {
   }
 
   /// Returns a progress callback that updates the display and cancels the run on Ctrl-C.
-  package func follow(_ scenario: Scenario) -> (Run.Progress) -> Bool {
+  package func follow(_ scenario: Scenario) -> (Checkpoint) -> Bool {
     var events: UInt64 = 0
     return { [self] progress in
       let new = progress.events - events
       events = progress.events
       counts.withLock { $0.events += new }
-      show(virtual: .virtual(progress.now - .zero, of: scenario.duration))
+      show(virtual: .virtual(progress.at - .zero, of: scenario.duration))
       return !Interruption.isRequested
     }
   }
@@ -100,8 +100,8 @@ package final class ProgressDisplay: Sendable {
   /// Redraws the progress line. For a single run, shows its virtual time instead of the run count.
   package func show(virtual: ProgressLine.Done? = nil) {
     let counts = counts.withLock { $0 }
-    let done = total > 1 || virtual == nil ? ProgressLine.Done.runs(counts.runs, of: total) : virtual
-    if let done { line.show(text(done, counts)) }
+    let runs = ProgressLine.Done.runs(counts.runs, of: total)
+    line.show(text(total > 1 ? runs : virtual ?? runs, counts))
   }
 
   private func text(_ done: ProgressLine.Done, _ counts: Counts) -> String {

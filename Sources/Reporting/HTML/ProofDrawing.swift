@@ -22,7 +22,7 @@ package struct ProofDrawing {
   package func write(into html: inout Markup) {
     html.element("section class=\"anomaly\"") { html in
       html.element("h2", proof.name)
-      html.element("p", proof.sentence.prefix(1).uppercased() + proof.sentence.dropFirst() + ".")
+      html.element("p", proof.sentence.capitalizedFirst + ".")
       html.element("div class=\"scroll\"") { $0 += drawing }
       html.note(
         "Time runs from left to right, and is not to scale. A pale bar is an operation that never completed.")

@@ -35,7 +35,7 @@ package struct RunPage {
         // If something went wrong, the messages around that time come before the timeline of the whole run.
         // For a mesh, the node states are more informative than individual messages.
         let isFailure = summary.verdict != .pass && !record.isMesh
-        if record.explanation != nil { order(&html) }
+        order(&html)
         if let proof = record.proof { ProofDrawing(proof).write(into: &html) }
         if isFailure, record.trace != nil { messages(&html) }
         timeline(&html)

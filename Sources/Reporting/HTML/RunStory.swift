@@ -275,11 +275,9 @@ package struct RunStory {
   /// Returns the fault occurrences that started by the given time, merging identical ones that overlap.
   private func faultIntervals(until moment: Int64) -> [(name: String, hosts: [String], from: Int64, until: Int64?)]
   {
-    let faultIntervals = record.faultIntervals.filter { $0.from <= moment }.enumerated().sorted {
-      ($0.element.from, $0.offset) < ($1.element.from, $1.offset)
-    }
+    let faultIntervals = record.faultIntervals.filter { $0.from <= moment }.sorted { $0.from < $1.from }
     var merged: [(name: String, hosts: [String], from: Int64, until: Int64?)] = []
-    for (_, interval) in faultIntervals {
+    for interval in faultIntervals {
       let hosts = interval.hosts.map { record.processes[$0] }
       let omitsHosts = hosts.count > 8 || hosts.allSatisfy { interval.action.contains($0) }
       let name = "“\(interval.action)”" + (omitsHosts ? "" : " (\(hosts.joined(separator: ", ")))")
@@ -367,9 +365,7 @@ extension RunStory {
 
   private static let maxEvents = 8
 
-  private static func inOrder(_ collected: [KeyEvent]) -> [KeyEvent] {
-    collected.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
-  }
+  private static func inOrder(_ collected: [KeyEvent]) -> [KeyEvent] { collected.sorted { $0.at < $1.at } }
 
   /// Limits the number of elements by dropping those in the middle.
   private static func ends<Element>(of elements: [Element], maxCount: Int) -> [Element] {

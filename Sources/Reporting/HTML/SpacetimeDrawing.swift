@@ -33,8 +33,7 @@ package struct SpacetimeDrawing {
       svg.text(trace.processes[process], "label", x: 4, y: y + 4)
       svg.line("life", from: (left, y), to: (width - 14, y))
     }
-    var drawn = 0
-    var left = 0
+    var count = 0
     for (index, message) in trace.messages.enumerated() {
       let sent = trace.sentAt(index)
       let ends = trace.endedAt(index)
@@ -42,18 +41,17 @@ package struct SpacetimeDrawing {
       guard let from = positions[Int(message.from)], let to = positions[Int(message.to)], ends >= window.lowerBound
       else { continue }
       let kind = trace.kinds[Int(message.kind)]
-      if drawn < Self.maxMessages { draw(message, kind, (sent, y(from)), (ends, y(to)), &svg) } else { left += 1 }
-      drawn += 1
+      if count < Self.maxMessages { draw(message, kind, (sent, y(from)), (ends, y(to)), &svg) }
+      count += 1
     }
     for violation in record.summary.violations
     where window.contains(violation.atNS) || violation.atNS == window.upperBound {
       svg.line("violation", from: (x(violation.atNS), 4), to: (x(violation.atNS), bottom), title: violation.detail)
     }
-    if left > 0 {
-      svg.text("the first \(Self.maxMessages) of \(Self.maxMessages + left) messages", "note", x: 92, y: 10)
+    if count > Self.maxMessages {
+      svg.text("the first \(Self.maxMessages) of \(count) messages", "note", x: 92, y: 10)
     }
-    svg.scale(
-      from: window.lowerBound, until: window.upperBound, left: self.left, width: width - self.left - 14, y: bottom)
+    svg.scale(from: window.lowerBound, until: window.upperBound, left: left, width: width - left - 14, y: bottom)
     return svg.finished
   }
 

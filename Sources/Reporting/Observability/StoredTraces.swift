@@ -84,7 +84,7 @@ package struct StoredTraces {
   /// The trace ID of each violation, followed by the IDs of the traces it links to.
   package var violations: [String] {
     let name = SpanType.violation.definition.name.description
-    return Self.unique(spans.filter { $0.name == name }.flatMap { [$0.traceId] + ($0.links ?? []).map(\.traceId) })
+    return spans.filter { $0.name == name }.flatMap { [$0.traceId] + ($0.links ?? []).map(\.traceId) }.distinct
   }
 
   /// Returns the IDs of traces with a span that matches all given filters, ordered by longest matching span first.
@@ -93,12 +93,7 @@ package struct StoredTraces {
       span.traceId.hasPrefix(id ?? "") && span.name == name ?? span.name && (!errors || span.status?.message != nil)
         && attributes.allSatisfy(span.has)
     }
-    return Self.unique(found.map { ($0.duration, $0.traceId) }.sorted { $0.0 > $1.0 }.map(\.1))
-  }
-
-  private static func unique(_ ids: [String]) -> [String] {
-    var seen: Set<String> = []
-    return ids.filter { seen.insert($0).inserted }
+    return found.map { ($0.duration, $0.traceId) }.sorted { $0.0 > $1.0 }.map(\.1).distinct
   }
 
   // MARK: Text

@@ -314,17 +314,15 @@ extension HuntReport {
     var xml = JUnitXML()
     for scenario in scenarios {
       var cases = scenario.findings.map { finding in
-        var test = JUnitXML.Case(
-          seed: 0, verdict: finding.state == .accepted ? .inconclusive : finding.verdict, fingerprint: finding.id,
-          sentence: "\(finding.state.rawValue): \(finding.summary) (\(finding.status))",
-          replay: finding.reproduce ?? "",
-          wallNS: 0, attachment: finding.report.map { "\(directory)/\($0)" })
-        test.name = finding.id
-        return test
+        JUnitXML.Case(
+          seed: 0, name: finding.id, verdict: finding.state == .accepted ? .inconclusive : finding.verdict,
+          fingerprint: finding.id, sentence: "\(finding.state.rawValue): \(finding.summary) (\(finding.status))",
+          replay: finding.reproduce ?? "", wallNS: 0, attachment: finding.report.map { "\(directory)/\($0)" })
       }
       if scenario.verdict == .pass {
-        cases.append(JUnitXML.Case(seed: 0, verdict: .pass, fingerprint: "", sentence: "", replay: "", wallNS: 0))
-        cases[cases.count - 1].name = command
+        cases.append(
+          JUnitXML.Case(
+            seed: 0, name: command, verdict: .pass, fingerprint: "", sentence: "", replay: "", wallNS: 0))
       }
       xml.suite(scenario: scenario.name, settings: "", file: scenario.path, cases: cases)
       let rows = Self.surveyCases(of: scenario)
@@ -338,11 +336,9 @@ extension HuntReport {
 
   private static func surveyCases(of scenario: Scenario) -> [JUnitXML.Case] {
     func test(_ name: String, _ verdict: Verdict, _ sentence: String, _ finding: Finding? = nil) -> JUnitXML.Case {
-      var test = JUnitXML.Case(
-        seed: 0, verdict: verdict, fingerprint: finding?.id ?? "", sentence: sentence,
+      JUnitXML.Case(
+        seed: 0, name: name, verdict: verdict, fingerprint: finding?.id ?? "", sentence: sentence,
         replay: finding?.reproduce ?? "", wallNS: 0)
-      test.name = name
-      return test
     }
     return scenario.tested.matrix.map { row in
       let finding = scenario.findings.first { $0.id == row.finding }

@@ -107,7 +107,9 @@ package struct JSONText: Sendable {
   package mutating func key(text name: String) {
     separate()
     quote(name)
-    colon()
+    text.append(UInt8(ascii: ":"))
+    if layout == .indented { text.append(UInt8(ascii: " ")) }
+    afterKey = true
   }
 
   package mutating func member(_ name: StaticString, _ value: String) {
@@ -206,12 +208,6 @@ package struct JSONText: Sendable {
     if !first { text.append(UInt8(ascii: ",")) }
     first = false
     breakLine()
-  }
-
-  private mutating func colon() {
-    text.append(UInt8(ascii: ":"))
-    if layout == .indented { text.append(UInt8(ascii: " ")) }
-    afterKey = true
   }
 
   private mutating func breakLine() {

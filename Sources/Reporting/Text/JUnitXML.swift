@@ -20,10 +20,11 @@ package struct JUnitXML {
     package var attachment: String?
 
     package init(
-      seed: UInt64, verdict: Verdict, fingerprint: String, sentence: String, replay: String, wallNS: Int64,
-      attachment: String? = nil
+      seed: UInt64, name: String? = nil, verdict: Verdict, fingerprint: String, sentence: String, replay: String,
+      wallNS: Int64, attachment: String? = nil
     ) {
       self.seed = seed
+      self.name = name
       self.verdict = verdict
       self.fingerprint = fingerprint
       self.sentence = sentence

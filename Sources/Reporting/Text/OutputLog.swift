@@ -6,10 +6,6 @@ import FaultlinePrimitives
 package enum OutputLog {
   package static let name = "output.log"
 
-  package static func file(_ recording: Recording) -> [UInt8] {
-    bytes(of: recording.output.lines, processes: recording.processes)
-  }
-
   package static func bytes(of lines: [ProcessOutput.Line], processes: [String]) -> [UInt8] {
     lines.flatMap { line in
       let (seconds, rest) = line.at.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)

@@ -26,8 +26,6 @@ package struct RunRecord: Sendable {
     package var call: Int64
     package var end: Int64?
     package var outcome = Outcome.open
-    /// The key that the operation accesses, or an empty string if it has none.
-    package var key: String
   }
 
   /// The explanation of a linearizability violation, decoded from `linearizability.json`.
@@ -205,8 +203,7 @@ package struct RunRecord: Sendable {
         open[operation] = operations.count
         operations.append(
           Operation(
-            number: operation, process: process, text: fields.isEmpty ? name : "\(name) \(fields)", call: time,
-            key: object["key"].map { "\($0)" } ?? ""))
+            number: operation, process: process, text: fields.isEmpty ? name : "\(name) \(fields)", call: time))
       } else if let position = open.removeValue(forKey: operation) {
         operations[position].end = time
         operations[position].response = fields

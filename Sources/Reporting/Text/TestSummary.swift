@@ -44,12 +44,10 @@ package struct TestSummary {
   /// Returns the test as a JUnit test case. `attachment` is the report of `run`.
   package func junitCase(attachment: String?) -> JUnitXML.Case {
     let hasPassed = result.outcome == .passed
-    var test = JUnitXML.Case(
-      seed: run.seed, verdict: result.outcome.verdict, fingerprint: Finding.test,
+    return JUnitXML.Case(
+      seed: run.seed, name: result.name, verdict: result.outcome.verdict, fingerprint: Finding.test,
       sentence: hasPassed ? "" : sentence,
       replay: run.replay, wallNS: result.durationNS, attachment: result.outcome == .failed ? attachment : nil)
-    test.name = result.name
-    return test
   }
 }
 

@@ -95,27 +95,20 @@ package enum Comparison {
 
   private static func verdicts(_ pair: PointPair) throws(ResultError) -> SweepComparison.Verdicts {
     let old = Dictionary(try rows(pair.before).map { ($0.seed, $0.verdict) }) { _, last in last }
-    var pairs = 0
-    var newlyFailing = 0
-    var newlyPassing = 0
-    var inconclusive = 0
-    var newlyInconclusive = 0
-    var example: (seed: Int64, sentence: String, replay: String)?
+    var found = SweepComparison.Verdicts(scenario: pair.scenario, settings: pair.settings)
     for row in try rows(pair.after) {
       guard let earlier = old[row.seed] else { continue }
-      pairs += 1
-      if row.verdict == .inconclusive { inconclusive += 1 }
+      found.pairs += 1
+      if row.verdict == .inconclusive { found.inconclusive += 1 }
       if row.verdict.isFailure, !earlier.isFailure {
-        newlyFailing += 1
-        example = example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")
+        found.newlyFailing += 1
+        found.example = found.example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")
       }
-      if earlier.isFailure, row.verdict == .pass { newlyPassing += 1 }
-      if earlier != .inconclusive, row.verdict == .inconclusive { newlyInconclusive += 1 }
+      if earlier.isFailure, row.verdict == .pass { found.newlyPassing += 1 }
+      if earlier != .inconclusive, row.verdict == .inconclusive { found.newlyInconclusive += 1 }
     }
-    return SweepComparison.Verdicts(
-      scenario: pair.scenario, settings: pair.settings, pairs: pairs, newlyFailing: newlyFailing,
-      newlyPassing: newlyPassing, inconclusive: inconclusive, newlyInconclusive: newlyInconclusive,
-      pValue: PairedTests.sign(newlyFailing, newlyPassing), example: example)
+    found.pValue = PairedTests.sign(found.newlyFailing, found.newlyPassing)
+    return found
   }
 
   private static func rows(

@@ -46,15 +46,15 @@ package struct SweepComparison: Sendable {
   package struct Verdicts: Sendable, Encodable {
     package var scenario: String
     package var settings: String
-    package var pairs: Int
+    package var pairs = 0
     /// The number of seeds that fail only in the later sweep.
-    package var newlyFailing: Int
-    package var newlyPassing: Int
+    package var newlyFailing = 0
+    package var newlyPassing = 0
     /// The number of seeds that are inconclusive in the later sweep, and of those that were not before.
     var inconclusive = 0
     var newlyInconclusive = 0
     /// The p-value of McNemar's exact test.
-    package var pValue: Double
+    package var pValue = 1.0
     /// The first newly failing seed, with a description of the failure and the command that reproduces it.
     package var example: (seed: Int64, sentence: String, replay: String)?
 

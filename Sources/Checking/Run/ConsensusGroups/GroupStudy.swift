@@ -37,7 +37,7 @@ struct GroupStudy {
   }
 
   var availability: AvailabilityCheck { AvailabilityCheck(clients, plan, states) }
-  var redundancy: RedundancyCheck? { record == nil ? nil : RedundancyCheck(clients, plan, record, states) }
+  var redundancy: RedundancyCheck? { record.map { RedundancyCheck(clients, plan, $0, states) } }
 
   /// The measures of the group, except for those of `ServiceComparison`.
   var figures: [Figures] {

@@ -55,7 +55,6 @@ struct ImpairmentCollector {
   let record: GroupRecord?
 
   private var timeline: FaultTimeline { clients.recording.faultTimeline }
-  private var occurrences: [FaultRecord.Occurrence] { clients.recording.faults.flatMap(\.occurrences) }
 
   /// All impairments, in the order in which they began.
   var all: [Impairment] {
@@ -137,7 +136,7 @@ struct ImpairmentCollector {
 
   /// The instantaneous faults, and the faults whose effect may be permanent.
   private var ofPastFaults: [Impairment] {
-    let all = occurrences
+    let all = clients.faults
     return all.flatMap { fault -> [Impairment] in
       guard let action = fault.action else { return [] }
       return fault.hosts.compactMap { host in
@@ -187,7 +186,7 @@ struct ImpairmentCollector {
   }
 
   private var absences: [Impairment] {
-    let retirements = occurrences.filter { ($0.action?.fault as? any Action)?.retires == true }
+    let retirements = clients.faults.filter { ($0.action?.fault as? any Action)?.retires == true }
     return periods(of: \.absent).map { host, times in
       let isRetired = retirements.contains { ($0.from...($0.until ?? .never)).contains(times.lowerBound) }
       return Impairment(target: .host(host), kind: isRetired || record == nil ? .failed : .stopped, times: times)

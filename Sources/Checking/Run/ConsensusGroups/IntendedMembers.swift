@@ -120,7 +120,7 @@ struct IntendedMembers {
 
   /// Returns whether the scenario may have requested that these nodes join or leave at this time.
   private func isScripted(_ changed: Set<NodeID>, at now: Instant) -> Bool {
-    let begun = clients.recording.faults.flatMap(\.occurrences).filter { $0.from <= now }
+    let begun = clients.faults.filter { $0.from <= now }
     // A Raft group may complete a requested change at any later time.
     let named = begun.filter { $0.action?.kind == "membership" }.flatMap(\.hosts)
     guard !changed.isSubset(of: named) else { return true }

@@ -19,10 +19,10 @@ struct RedundancyCheck {
   private let managers: [NodeID]
   private let domains: FailureDomains
 
-  init(_ clients: ClientMeasures, _ plan: GroupPlan, _ record: GroupRecord?, _ states: [GroupState]) {
+  init(_ clients: ClientMeasures, _ plan: GroupPlan, _ record: GroupRecord, _ states: [GroupState]) {
     self.clients = clients
     self.plan = plan
-    memberships = record?.memberships ?? []
+    memberships = record.memberships
     losses = states.stretches(where: {
       $0.times.upperBound > clients.recording.readyAt && $0.intactVoters.count < $0.size
     })

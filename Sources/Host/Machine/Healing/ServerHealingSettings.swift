@@ -86,10 +86,9 @@ struct ServerHealingSettings: Hashable, Sendable {
       guard (actionNames + ManagedSystem.cluster.remediations.map(\.word)).contains(name) else { return }
       throw field.keyError("this name is built in; expected a new name")
     }
-    let node = Format.text.checked { _, field throws(ScenarioError) in _ = try field.word(of: nodes) }
     return Section("A control loop that heals the cluster. It requires `membership`.", Self()) {
       Key(
-        "node", \.node, node,
+        "node", \.node, Format<String>.node(nodes),
         "The node that runs the loop. It has no server unless it is a member or has its own `command`."
       ).required
       Key("incarnation", \.incarnation, .text, "A value that changes when a server restarts.")

@@ -26,7 +26,7 @@ struct RetrySchedule {
   func nextAttempt(after now: Instant) -> Instant {
     guard !isOver(at: now) else { return now + Self.minPause }
     let pause = max(Self.minPause, backoff(at: now))
-    return min(now + pause, start + limit)
+    return min(now + pause, deadline)
   }
 
   /// Returns a schedule with the same deadline that begins now. A wait that begins late still gets `minLimit`.

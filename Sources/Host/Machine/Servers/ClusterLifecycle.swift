@@ -149,7 +149,7 @@ final class ClusterLifecycle: ClusterProgress {
 
   /// Whether a program is running on any host that mounts the volume.
   func isInUse(_ volume: SharedVolume) -> Bool {
-    hosts.indices.map(host).contains { host in
+    allHosts.contains { host in
       host.role != nil && host.context.disk?.shared.contains { $0 === volume } == true
         && host.context.processes.machine?.processes.isEmpty == false
     }

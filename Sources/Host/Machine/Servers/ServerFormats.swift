@@ -2,6 +2,7 @@ import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineNode
 import FaultlineProcesses
+import FaultlineRuntime
 import FaultlineSockets
 import FaultlineSystem
 import FaultlineWorkloads
@@ -29,12 +30,11 @@ extension Format<UInt32> {
   static let address = Format(
     read: { field throws(ScenarioError) in
       let expected = "the IPv4 address of a host, such as 172.20.0.2"
-      let parts = try field.text(expected).split(separator: ".").map { UInt8($0) }
-      guard parts.count == 4, !parts.contains(nil), let first = parts[0], (1..<224).contains(first), first != 127
-      else {
+      let text = try field.text(expected)
+      guard let ip = SocketAddress.parseIP(text), (1..<224).contains(ip >> 24), ip >> 24 != 127 else {
         throw field.mismatch(expected: expected)
       }
-      return parts.reduce(0) { $0 << 8 | UInt32($1 ?? 0) }
+      return ip
     },
     write: { Tree.string(SocketAddress.text($0)) }, schema: ["type": "string"])
 }

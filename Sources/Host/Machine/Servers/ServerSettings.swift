@@ -460,10 +460,7 @@ extension ServerSettings: ProcessSettings {
   }
 
   /// The names of the nodes that clients may send requests to.
-  private var targetNodes: [String] {
-    var seen: Set<Int> = []
-    return clients.flatMap(\.setup.servers).filter { seen.insert($0).inserted }.map { nodes[$0] }
-  }
+  private var targetNodes: [String] { clients.flatMap(\.setup.servers).distinct.map { nodes[$0] } }
 
   private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
     let servers = targetNodes

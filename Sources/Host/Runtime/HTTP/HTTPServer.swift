@@ -32,7 +32,7 @@ package final class HTTPExchange {
     path = (words.dropFirst().first ?? "").prefix { $0 != "?" }.split(separator: "/").map(Self.decoded)
   }
 
-  package var text: String { String(decoding: request.body, as: UTF8.self) }
+  package var text: String { request.text }
   /// The body, or nil if it is not JSON.
   package var json: Value? { Value(line: "{\"body\": \(text)}")?["body"] }
 

@@ -73,3 +73,12 @@ package final class MachineCluster: @unchecked Sendable {
     return values
   }
 }
+
+extension SocketAddress {
+  /// Parses an address in dotted-decimal notation, such as `10.0.0.1`.
+  package static func parseIP(_ text: String) -> UInt32? {
+    let octets = text.split(separator: ".").map { UInt8($0) }
+    guard octets.count == 4, !octets.contains(nil) else { return nil }
+    return octets.reduce(UInt32(0)) { $0 << 8 | UInt32($1 ?? 0) }
+  }
+}

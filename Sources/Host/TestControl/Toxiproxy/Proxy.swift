@@ -169,14 +169,12 @@ extension HostContext {
     }
     let name = text[..<colon].lowercased()
     let digits = text[colon...].dropFirst()
-    let bytes = name.split(separator: ".").map { UInt8($0) }
     let ip: UInt32? =
       switch name {
       case "", "[::]": SocketAddress.any
       case "localhost": SocketAddress.loopback
       case "[::1]": SocketAddress.ipv6Loopback
-      case _ where bytes.count == 4 && !bytes.contains(nil): bytes.reduce(0) { $0 << 8 | UInt32($1 ?? 0) }
-      default: hosts(named: name).first.map(cluster.ip)
+      default: SocketAddress.parseIP(name) ?? hosts(named: name).first.map(cluster.ip)
       }
     guard let ip, let port = digits.isEmpty ? 0 : UInt16(digits) else { return nil }
     return SocketAddress(ip: ip, port: port)

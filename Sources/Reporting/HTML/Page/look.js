@@ -54,7 +54,7 @@ class Inspector {
     Object.assign(this, { process: null, time: null, message: m });
     const later = arrived ? run.sentDuring(arrived) : [];
     this.show(`<h3>${escapeText(run.kindOf(m))} <small>message ${count(m)}</small></h3><p>${escapeText(describe(run, m))}.</p>
-      ${this.chain('Causes', before, m)}
+      ${this.chain('Causes', before)}
       ${this.list('Direct effects', later)}
       <p class="quiet">${count(found.length)} ${found.length === 1 ? 'event follows' : 'events follow'} from it${cut ? `, and more: only the first ${count(MAX_PATH_EVENTS)} are highlighted` : ''}, excluding later timers.</p>`);
     this.changed();
@@ -103,7 +103,7 @@ class Inspector {
     this.changed();
   }
 
-  chain(title, events, self) {
+  chain(title, events) {
     const { run } = this, lines = events.slice(0, 60).map((event) => {
       const process = run.column.process[event - 1], at = moment(run.timeOf(event));
       const who = process ? `<button data-step="${process - 1},${event}">${escapeText(run.processes[process - 1])}</button>` : '';

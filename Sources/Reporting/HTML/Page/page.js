@@ -11,9 +11,7 @@ async function open() {
       isScheduled = true;
       requestAnimationFrame(() => {
         isScheduled = false;
-        const start = performance.now();
         draw();
-        document.body.dataset.drawn = String(Math.round(performance.now() - start));
       });
     };
   };
@@ -62,7 +60,7 @@ function listen(run, inspector, whole, near, spacetime) {
       const { key } = event;
       if (axis.key(key)) { /* moved */ } else if (key === 'f') commands.focus(axis);
       else if (key === ']') commands.fault(axis);
-      else if (key === 'n' || key === 'p') stepMessage(run, inspector, near, spacetime, key === 'n' ? 1 : -1);
+      else if (key === 'n' || key === 'p') stepMessage(inspector, spacetime, key === 'n' ? 1 : -1);
       else if (key === 'ArrowDown' || key === 'ArrowUp') stepProcess(run, inspector, near, key === 'ArrowDown' ? 1 : -1);
       else if (key === 'Escape') { inspector.clear(); inspector.changed(); } else return;
       event.preventDefault();
@@ -97,7 +95,7 @@ function listen(run, inspector, whole, near, spacetime) {
 }
 
 // Selects the next or previous message in the window.
-function stepMessage(run, inspector, near, spacetime, direction) {
+function stepMessage(inspector, spacetime, direction) {
   if (!spacetime || !spacetime.shown.length) return;
   const index = spacetime.shown.indexOf(inspector.message);
   const next = index < 0 ? (direction > 0 ? 0 : spacetime.shown.length - 1) : Math.max(0, Math.min(spacetime.shown.length - 1, index + direction));

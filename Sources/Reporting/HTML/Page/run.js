@@ -25,10 +25,9 @@ class Run {
     this.position += length;
     Object.assign(this, header);
     this.slots = this.templates.map((template) => template.replace(/[^\x01\x02]/g, '').length);
-    const forms = new Map(this.columns.map(([name, form, count, size]) => [name, { form, count, size }]));
     this.column = {};
     this.offsets = {};
-    for (const [name, { form, count, size }] of forms) {
+    for (const [name, form, count, size] of this.columns) {
       const end = this.position + size;
       this.column[name] = this.read(form, count, name);
       this.position = end;

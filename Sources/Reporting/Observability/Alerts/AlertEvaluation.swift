@@ -48,7 +48,7 @@ package struct AlertEvaluation {
   ///   - progress: returns the progress callback for each run.
   ///   - keep: receives the run with all faults and its alerts. That run records spans only if `keep` is given.
   package func perform(
-    seed: UInt64, _ engine: RuleEngine, progress: (Scenario) -> (Run.Progress) -> Bool,
+    seed: UInt64, _ engine: RuleEngine, progress: (Scenario) -> (Checkpoint) -> Bool,
     keep: ((RunResult, [FiringAlert]) throws -> Void)?
   ) throws -> RunAlerts {
     func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
