@@ -282,20 +282,31 @@ package struct Survey {
     }
   }
 
-  /// Each form of the kinds in `hunt.with`, on one node of each role. The node restarts during the fault, because
-  /// recovery makes other calls. Its replicas restart with it, so that it can win the next election.
+  /// Each form of the kinds in `hunt.with`, on one node of each role. Damage is tried on each replica, because it may
+  /// show only on the one that wins the next election.
   private var requestedFaults: [Row] {
-    let roles = point.victims.grouped { Hosts.role(of: point.space.hosts.name(of: $0)) }
+    let hosts = point.space.hosts
+    let roles = point.victims.grouped { Hosts.role(of: hosts.name(of: $0)) }
     return roles.flatMap { role, nodes in
-      let node = Selector.hosts([nodes[0]])
-      return point.kinds.flatMap { $0.type.variants(on: node, source) }.map { name, action in
-        row(roles.count > 1 ? "\(name) in \(role)" : name) { trial in
-          trial.add(action, at: action.isInstant ? half / 2 : .zero, for: half)
-          guard let restartKind, !action.stopsProcesses else { return }
-          let restart = (point.hasReplicas ? restartOfAll : nil) ?? .outage(restartKind, of: node)
-          trial.add(restart, at: half / 2, for: downtime)
+      point.kinds.flatMap { kind -> [Row] in
+        let isOnEach = kind == .damage && point.hasReplicas
+        return (isOnEach ? nodes : [nodes[0]]).flatMap { node in
+          let place = isOnEach ? " on \(hosts.name(of: node))" : roles.count > 1 ? " in \(role)" : ""
+          return kind.type.variants(on: .hosts([node]), source).map {
+            row($0 + place, restarting: node, during: $1)
+          }
         }
       }
+    }
+  }
+
+  /// The node restarts during the fault, because recovery makes other calls. Its replicas restart with it.
+  private func row(_ name: String, restarting node: NodeID, during action: FaultAction) -> Row {
+    row(name) { trial in
+      trial.add(action, at: action.isInstant ? half / 2 : .zero, for: half)
+      guard let restartKind, !action.stopsProcesses else { return }
+      let restart = (point.hasReplicas ? restartOfAll : nil) ?? .outage(restartKind, of: .hosts([node]))
+      trial.add(restart, at: half / 2, for: downtime)
     }
   }
 

@@ -56,7 +56,9 @@ struct SurveyTests {
 
   @Test("The replicas of a damaged node restart with it, so that it can become their leader")
   func damagedReplica() throws {
-    let run = try PlannedHunt(redis("nodes: 3", "hunt: {with: [damage]}")).scenario(of: "damage")
+    let hunt = PlannedHunt(try redis("nodes: 3", "hunt: {with: [damage]}"))
+    #expect(hunt.survey.count { $0.name.contains("damage (flip) on n") } == 3)
+    let run = try hunt.scenario(of: "damage")
     #expect(run.faults.map { $0.actions[0].sides.joined().count } == [1, 3])
   }
 
