@@ -61,7 +61,7 @@ def follow(program, directory, server, bug):
         lost += not is_open
         others = ", ".join(f"{finding['id']}: {finding['state']}" for finding in findings)
         cells.append(f"run {same['first_run']}" if is_open else f"**{others}**")
-    code, findings = hunt(program, directory, server, [], ["--runs", "1"])
+    code, findings = hunt(program, directory, server, [], ["--stages", "survey", "--runs", "100"])
     is_fixed = code == 0 and [finding["state"] for finding in findings] == ["fixed"]
     cells.append(f"fixed after {findings[0]['passes']}" if is_fixed else f"**{findings[0]['state']}, exit {code}**")
     return cells, lost, is_fixed

@@ -53,6 +53,8 @@ private final class Project {
 @Suite("The life cycle of findings", .enabled(if: ServerRun.isSupported))
 struct FindingTests {
   private let lock = "exit-1-another-instance-holds-lock"
+  /// Enough runs to finish the survey, without which a hunt does not pass.
+  private let surveyRuns = 4
 
   @Test(
     "Three bugs are three findings. With two accepted, the hunt fails only for the third, and passes after its fix",
@@ -68,7 +70,9 @@ struct FindingTests {
     #expect(try project.read("out/junit.xml").contains(#"failures="1" errors="0" skipped="6""#))
     try project.build("STALE_LOCK", "WRONG_OFFSET")
     #expect(
-      try project.hunt(runs: 2) == (0, [lock: "accepted", "unknown-value": "accepted", "lost-write": "fixed"]))
+      try project.hunt(runs: surveyRuns) == (
+        0, [lock: "accepted", "unknown-value": "accepted", "lost-write": "fixed"]
+      ))
     #expect(try project.read("out/summary.md").contains("nearby schedules passed"))
     #expect(try project.read("out/summary.md").contains("findings.yaml is out of date"))
     try project.build("STALE_LOCK", "WRONG_OFFSET", "NO_SYNC")
@@ -86,7 +90,7 @@ struct FindingTests {
         - {id: lost-write, scenario: store, status: open, in_search: {runs: 10, failures: 9}, schedule: {faults: ["\(fault)"]}}
       """, to: "findings.yaml")
     try project.build()
-    #expect(try project.hunt(runs: 1) == (0, ["lost-write": "fixed"]))
+    #expect(try project.hunt(runs: surveyRuns) == (0, ["lost-write": "fixed"]))
   }
 
   @Test(
@@ -153,7 +157,7 @@ struct FindingTests {
     let result = try Tool.run("hunt", "store.yaml", "--runs", "2", in: project.directory)
     #expect(result.status == 2 && result.output.contains("is named 'older'"), "\(result.text)")
     try project.write("name: older", to: "other.yaml")
-    #expect(try project.hunt(runs: 2).status == 0)
+    #expect(try project.hunt(runs: surveyRuns).status == 0)
   }
 
   @Test(
