@@ -153,8 +153,8 @@ struct Safeguards {
   }
 
   /// Returns the node that should become a voter. Prefers a learner, which may be left over from the plan of a
-  /// failed leader, then the emptiest failure domain, then a node that would not slow commits, then one that has not
-  /// recently failed or been removed.
+  /// failed leader, then the emptiest failure domain, then a node that has not just failed or been removed, then
+  /// one that would not slow commits, then the one that left first.
   func spare(replacing leaving: NodeID?) -> NodeID? {
     let staying = view.voters.map(\.node).filter { $0 != leaving }
     let domains = settings.applies(.zones) ? settings.domains : FailureDomains()
@@ -166,12 +166,12 @@ struct Safeguards {
     }
     let delays = candidates.map { $0[.roundTrip] + $0[.syncTime] }
     let slowDelay = (delays.min() ?? 0) * 2 + Self.negligibleDelay
-    func rank(_ member: Member) -> (Int, Int, Int, Instant) {
+    func rank(_ member: Member) -> (Int, Int, Int, Int, Instant) {
       let leftAt = max(history.lastFailure(of: member.node), monitor.lastTimeAsVoter(of: member.node))
       let isSlow = member[.roundTrip] + member[.syncTime] > slowDelay
-      return (
-        member.role == .learner ? 0 : 1, domains.neighbors(of: member.node, among: staying), isSlow ? 1 : 0, leftAt
-      )
+      let hasJustLeft = leftAt > now - ClusterHealingSettings.countingWindow
+      let neighbors = domains.neighbors(of: member.node, among: staying)
+      return (member.role == .learner ? 0 : 1, neighbors, hasJustLeft ? 1 : 0, isSlow ? 1 : 0, leftAt)
     }
     return candidates.min { rank($0) < rank($1) }?.node
   }

@@ -89,6 +89,16 @@ struct ClusterHealerTests {
     #expect(cluster.steps.suffix(3) == ["add n5", "promote n5", "remove n3"])
   }
 
+  @Test("A voter that an operator has just removed does not return because the other spare is slower")
+  func removedByOperator() {
+    var cluster = ModelCluster(spares: 1)
+    cluster.sensors[3] = [.roundTrip: 0.05]
+    cluster.run(seconds: 2)
+    cluster.roles[1] = .spare
+    cluster.run(seconds: 30)
+    #expect(cluster.steps == ["add n4", "promote n4"])
+  }
+
   @Test("A voter gets three times as long to return during a rolling restart")
   func rollingRestart() {
     var cluster = ModelCluster()
