@@ -12,6 +12,12 @@ package struct Tolerance: Hashable, Sendable {
 
     init() {}
 
+    /// Creates a bucket for errors that are too rare to show in this many attempts, by the rule of three.
+    init(unseenIn attempts: Int) {
+      rate = 3 / Double(attempts + 3)
+      capacity = Tolerance.spareCapacity
+    }
+
     /// Creates a bucket that holds the errors among these attempts with room to spare.
     init(fitting attempts: [Attempt]) {
       let errors = attempts.count(where: \.hasFailed)
@@ -81,8 +87,12 @@ package struct Tolerance: Hashable, Sendable {
       if !attempts.isEmpty, !all.allSatisfy(periods.isEverServed) {
         serversInRole[kind] = max(1, all.grouped(by: .server).count { $0.attempts.last?.hasSucceeded == true })
       }
-      let isRare = kind.node == nil && Double(attempts.count) * pooledRate < Self.minExpectedErrors
-      let least = Bucket(fitting: attempts).widened(to: isRare ? otherBucket : Bucket())
+      var least = Bucket(fitting: attempts)
+      // Whatever makes some operations fail, such as a slow disk, now and then hits the others too.
+      if kind.node == nil, pooledRate > 0 {
+        let isRare = Double(attempts.count) * pooledRate < Self.minExpectedErrors
+        least = least.widened(to: isRare ? otherBucket : Bucket(unseenIn: attempts.count))
+      }
       guard least.rate > 0 || otherBucket.rate > 0 else { continue }
       buckets[kind] = Self.dimensions.map { dimension in
         attempts.grouped(by: dimension).reduce(least) { $0.widened(to: Bucket(fitting: $1.attempts)) }

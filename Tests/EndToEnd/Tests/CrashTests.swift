@@ -236,6 +236,20 @@ struct CrashTests {
     #expect((1.0..<1.01).contains(Double(leads.prefix(5))! - Double(held.prefix(5))! + 0.001))
   }
 
+  @Test("A correct store passes although its slow disk makes some requests time out, with or without faults", .slow)
+  func slowDisk() throws {
+    let settings = [
+      "cluster.server.environment.DEFECT=new-folder-not-synced", "cluster.server.environment.TWIN=twin",
+      "disks.sync=1400us..5600us", "faults=[{at: 100ms, for: 2ms, power: n1}]", "settle.within=40s",
+    ]
+    // With this seed, a few reads time out, while only writes do in the baseline run.
+    let command = ["run", try #require(Self.stores) + "/general.yaml", "--seed", "7", "--artifacts", "none"]
+    try Tool.within { directory in
+      let result = try Tool.run(command + settings.flatMap { ["--set", $0] }, in: directory)
+      #expect(result.status == 0, "\(result.text)")
+    }
+  }
+
   // MARK: Searching
 
   @Test("Random faults find a bug between two system calls, and shrinking isolates its trigger", .slow)

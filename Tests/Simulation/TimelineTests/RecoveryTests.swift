@@ -192,6 +192,19 @@ struct RecoveryTests {
     #expect(Recovery(deletes, since: .zero, tolerating: tolerance).lastError == nil)
   }
 
+  @Test("If writes fail in the baseline, a read may fail rarely, although none did there")
+  func unseenErrors() {
+    func attempts(failingReads period: Int) -> Timeline {
+      timeline(successes(2_000)) { attempt, number in
+        attempt.kind = .init(number.isMultiple(of: 2) ? "get" : "put")
+        if number % 40 == 21 || number % period == period - 2 { attempt.outcome = .fail }
+      }
+    }
+    let tolerance = Tolerance(baseline: attempts(failingReads: 4_000))
+    #expect(Recovery(attempts(failingReads: 1_000), since: .zero, tolerating: tolerance).lastError == nil)
+    #expect(Recovery(attempts(failingReads: 100), since: .zero, tolerating: tolerance).lastError != nil)
+  }
+
   @Test("A baseline that starts late or dies tolerates nothing")
   func deadBaseline() { #expect(Tolerance(baseline: timeline("xxxx" + successes(20) + "xxxx")) == Tolerance()) }
 
