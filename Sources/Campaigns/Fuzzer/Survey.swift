@@ -282,14 +282,13 @@ package struct Survey {
     }
   }
 
-  /// Each form of the kinds in `hunt.with`, on one node of each role. Damage is tried on each replica, because it may
-  /// show only on the one that wins the next election.
+  /// Each form of the kinds in `hunt.with`, on one node of each role, or on each replica if it is latent.
   private var requestedFaults: [Row] {
     let hosts = point.space.hosts
     let roles = point.victims.grouped { Hosts.role(of: hosts.name(of: $0)) }
     return roles.flatMap { role, nodes in
       point.kinds.flatMap { kind -> [Row] in
-        let isOnEach = kind == .damage && point.hasReplicas
+        let isOnEach = point.traits(of: kind).isLatent && point.hasReplicas
         return (isOnEach ? nodes : [nodes[0]]).flatMap { node in
           let place = isOnEach ? " on \(hosts.name(of: node))" : roles.count > 1 ? " in \(role)" : ""
           return kind.type.variants(on: .hosts([node]), source).map {

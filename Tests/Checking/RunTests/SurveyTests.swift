@@ -62,6 +62,14 @@ struct SurveyTests {
     #expect(run.faults.map { $0.actions[0].sides.joined().count } == [1, 3])
   }
 
+  @Test("Random runs favor a requested kind over another one of the same weight")
+  func favored() throws {
+    let hunt = PlannedHunt(try redis("nodes: 3", "hunt: {with: [wipe]}"))
+    let runs = try stride(from: 2, through: 200, by: 2).map(hunt.trial)
+    func count(_ kind: HuntKind) -> Int { runs.count { $0.faults.contains { $0.action.kind == kind.name } } }
+    #expect(count(.wipe) > count(.latency) * 3 / 2)
+  }
+
   @Test("A leader is also cut off in each direction alone")
   func oneWay() throws {
     let scenario = try ScenarioReader.read(path: "\(Repository.root)/scenarios/raft/leader-crash.yaml")

@@ -53,18 +53,21 @@ package struct HuntTraits: Sendable {
   package let trigger: Trigger
   /// The kind of restart after which a real program notices the fault; nil if no restart is needed.
   package let revealedBy: HuntKind?
+  /// Whether the effect may show only if the node wins a later election. The survey then tries each replica.
+  package let isLatent: Bool
   /// A kind with similar effects. A scenario that excludes it excludes this kind too, unless `hunt.with` lists this one.
   package let resembles: HuntKind?
 
   package init(
     weight: Int, _ timing: Timing = .timeout, trigger: Trigger = .never, revealedBy: HuntKind? = nil,
-    resembles: HuntKind? = nil
+    isLatent: Bool = false, resembles: HuntKind? = nil
   ) {
     precondition(weight > 0, "a kind that is never hunted has no traits")
     self.weight = weight
     self.timing = timing
     self.trigger = trigger
     self.revealedBy = revealedBy
+    self.isLatent = isLatent
     self.resembles = resembles
   }
 }

@@ -135,7 +135,9 @@ extension DiskFault: HuntedFault {
 
 extension Damage: HuntedFault {
   package static var isDestructive: Bool { true }
-  package static func traits(in space: FaultSpace) -> HuntTraits? { HuntTraits(weight: 3, revealedBy: .crash) }
+  package static func traits(in space: FaultSpace) -> HuntTraits? {
+    HuntTraits(weight: 3, revealedBy: .crash, isLatent: true)
+  }
 
   package static func generate(on target: Selector, lasting length: Nanoseconds, _ source: FaultSource)
     -> [FaultAction]
