@@ -55,7 +55,8 @@ def test_a_dead_voter_is_replaced_within_its_zone(make):
 
 
 def test_a_voter_that_an_operator_removed_is_not_the_first_choice(make):
-    cluster = make(spares=1, tls=True, raft=healing())
+    # The leader must connect to n4 within one cycle, or n2 is the only spare that it knows.
+    cluster = make(spares=1, tls=True, raft=healing(interval="2s"))
     start_with_spares(cluster, 4)
     assert cluster.kv("members", "--remove", "n2").returncode == 0
     await_voters(cluster, "n1", "n3", "n4")
