@@ -23,8 +23,9 @@ hunt raft 100 "$root/Tests/Mutants/hunt.yaml"
 for path in "$root"/{scenarios,Tests/Scenarios}/{raft,crdt,mesh,identity}/*.yaml "$root"/{scenarios/gossip,Tests/Regressions}/*.yaml \
   "$root"/Tests/Scenarios/{hunt,hunt-mesh,hunt-identity,field}/*.yaml; do
   name=$(basename "$(dirname "$path")")/$(basename "$path" .yaml)
-  # Age-based tombstone collection is known to be unsafe during a long partition.
-  [ "$name" = crdt/collection-by-age ] || hunt "${name/\//-}" 2 "$path"
+  # These are known to be unsafe during a long partition: age-based tombstone collection, and a single coordinator.
+  if [ "$name" = crdt/collection-by-age ] || grep -q 'coordinators: \[n1\]' "$path"; then continue; fi
+  hunt "${name/\//-}" 2 "$path"
 done
 for number in {1..100}; do
   path=$out/random-$number.yaml

@@ -28,6 +28,14 @@ struct RecoveryCheck {
     recovery.times.filter { $0.lower > bound }.max { $0.time < $1.time }
   }
 
+  /// Whether all late errors are one brief series that follows a streak. With more requests, it would not count.
+  private func hasIsolatedErrors(_ recovery: Recovery) -> Bool {
+    let streak = AvailabilityCheck.successesAfterDisruption
+    let timeline = clients.attempts(of: kinds).filter { $0.invoked >= recovery.heal }.tolerating(clients.tolerance)
+    let late = timeline.disruptions(endingAfter: streak).filter { $0.lastError.ended > recovery.heal + bound }
+    return late.count == 1 && late[0].successesBefore >= streak && late[0].provenLength <= bound
+  }
+
   /// - Parameter quorumLoss: why a simulated cluster had no quorum; nil if it had one, or if that is unknown.
   func result(quorumLoss: String?) -> CheckResult {
     guard let recovery = clients.recovery(of: kinds) else {
@@ -35,6 +43,7 @@ struct RecoveryCheck {
     }
     let times = recovery.times
     if let late = latest(in: recovery) {
+      if hasIsolatedErrors(recovery) { return .inconclusive("not checked: brief errors followed the recovery") }
       let (detail, clues) = describe(late, recovery)
       return quorumLoss.map { .inconclusive("\(detail): \($0)") } ?? .violated(detail, clues: clues)
     }
@@ -78,11 +87,9 @@ struct RecoveryCheck {
       let detail = diagnosis.phrase(names, after: text(diagnosis.lastError.ended - recovery.heal))
       return (detail + lastError(diagnosis.lastError.error), diagnosis.clues(names))
     }
-    guard !late.hasRecovered else {
-      return ("\(text(late, recovery)), expected within \(text(bound))", [.kind("late")] + clues(late.lastError))
-    }
-    let detail = "no \(subject(late, recovery.times)) succeeded in the \(text(late, recovery))"
-    return (detail + lastError(late.lastError), clues(late.lastError))
+    let (time, clues) = (text(late, recovery), clues(late.lastError))
+    if late.hasRecovered { return ("\(time), expected within \(text(bound))", [.kind("late")] + clues) }
+    return ("no \(subject(late, recovery.times)) succeeded in the \(time)" + lastError(late.lastError), clues)
   }
 
   private var operation: String { kinds == .all ? "operation" : "operation (\(kinds.rawValue))" }

@@ -7,7 +7,7 @@ package struct Disruption: Sendable {
   /// The errors in the order of their invocation; never empty.
   package fileprivate(set) var errors: [Attempt]
   /// The number of successes in a row before the first error, and the most between two errors.
-  fileprivate let successesBefore: Int
+  package let successesBefore: Int
   fileprivate var longestStreak = 0
 
   /// The number of successes after the last error that are too many for a lucky streak.

@@ -10,12 +10,9 @@ package struct Tolerance: Hashable, Sendable {
     var capacity = 0.0
     var level = 0.0
 
-    init() {}
-
-    /// Creates a bucket for errors that are too rare to show in this many attempts, by the rule of three.
-    init(unseenIn attempts: Int) {
-      rate = 3 / Double(attempts + 3)
-      capacity = Tolerance.spareCapacity
+    init(rate: Double = 0, capacity: Double = 0) {
+      self.rate = rate
+      self.capacity = capacity
     }
 
     /// Creates a bucket that holds the errors among these attempts with room to spare.
@@ -36,10 +33,7 @@ package struct Tolerance: Hashable, Sendable {
     }
 
     func widened(to other: Bucket) -> Bucket {
-      var bucket = self
-      bucket.rate = max(rate, other.rate)
-      bucket.capacity = max(capacity, other.capacity)
-      return bucket
+      Bucket(rate: max(rate, other.rate), capacity: max(capacity, other.capacity))
     }
 
     /// Returns whether the attempt is an error that does not fit.
@@ -54,6 +48,8 @@ package struct Tolerance: Hashable, Sendable {
   private static let standardErrors = 3.0
   /// What a bucket holds beyond twice the most that the baseline needed.
   private static let spareCapacity = 3.0
+  /// A sample without errors may have been expected to have this many, by the rule of three.
+  private static let unseenErrors = 3.0
   /// A kind is known to be more reliable than the others only if their rate would have given it this many errors.
   private static let minExpectedErrors = 7.0
   /// The number of attempts that it takes to tell a tolerated error rate from a higher one.
@@ -91,7 +87,8 @@ package struct Tolerance: Hashable, Sendable {
       // Whatever makes some operations fail, such as a slow disk, now and then hits the others too.
       if kind.node == nil, pooledRate > 0 {
         let isRare = Double(attempts.count) * pooledRate < Self.minExpectedErrors
-        least = least.widened(to: isRare ? otherBucket : Bucket(unseenIn: attempts.count))
+        let unseen = Bucket(rate: Self.unseenErrors / Double(max(1, attempts.count)), capacity: Self.spareCapacity)
+        least = least.widened(to: isRare ? otherBucket : unseen)
       }
       guard least.rate > 0 || otherBucket.rate > 0 else { continue }
       buckets[kind] = Self.dimensions.map { dimension in

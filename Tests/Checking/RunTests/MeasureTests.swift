@@ -98,6 +98,17 @@ struct MeasureTests {
     #expect(result.findings.map(\.outcome) == [outcome], "\(result.findings)")
   }
 
+  @Test(
+    "A brief failure long after the recovery is no late recovery, but a lasting one is",
+    arguments: [([40], Finding.Outcome.inconclusive), ([40, 46, 52, 58, 64], .violated)])
+  func isolatedErrors(failedSyncs: [Int], outcome: Finding.Outcome) throws {
+    let choices = failedSyncs.map { "{node: n1, number: \($0), failure: true}" }.joined(separator: ", ")
+    let result = try Self.run(
+      nodes: 1, workload: "{clients: 1, rate: 5/s, mix: {put: 100%}, start: 1s, timeout: 200ms}",
+      faults: "[{at: 2s, for: 1s, crash: n1}]", expect: "[{recovers: {within: 5s}}]", more: "choices: [\(choices)]")
+    #expect(result.findings.map(\.outcome) == [outcome], "\(result.findings)")
+  }
+
   @Test("A bound is inconclusive if clients send requests too rarely")
   func pauses() throws {
     let result = try Self.run(

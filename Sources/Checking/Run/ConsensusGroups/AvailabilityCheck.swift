@@ -12,7 +12,7 @@ struct AvailabilityCheck {
   private typealias Window = ArraySlice<GroupState>
 
   /// The number of successes in a row that end a disruption. It lets a tenth of the operations fail.
-  private static let successesAfterDisruption = 20
+  static let successesAfterDisruption = 20
 
   private let clients: ClientMeasures
   private let plan: GroupPlan
