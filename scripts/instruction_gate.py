@@ -29,6 +29,8 @@ SIMULATIONS = {
     "crdt": ["crdt/late-joiner.yaml", *NO_FILES],
     "files": ["raft/leader-crash.yaml", "--set=workload.rate=10/s"],
 }
+# A run that writes files now and then takes up to 5 % more instructions, so the least of several counts is used.
+ATTEMPTS_WITH_FILES = 3
 # Valgrind 3.19 crashes in the `sigsuspend` with which libdispatch parks the main thread.
 SIGSUSPEND = "#include <unistd.h>\nint sigsuspend(const void *mask) { return pause(); }\n"
 
@@ -48,13 +50,18 @@ def count_instructions(program, preload, scenario, *options):
     return sum(int(count.replace(",", "")) for count in counts)
 
 
+def least_count(program, preload, *arguments):
+    attempts = 1 if NO_FILES[0] in arguments else ATTEMPTS_WITH_FILES
+    return min(count_instructions(program, preload, *arguments) for _ in range(attempts))
+
+
 def measure(program):
     with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         stripped, preload = f"{directory}/faultline", f"{directory}/sigsuspend.so"
         # Valgrind 3.19 cannot read DWARF 5.
         subprocess.run(["strip", "--strip-debug", "-o", stripped, program], check=True)
         subprocess.run(["cc", "-shared", "-xc", "-o", preload, "-"], input=SIGSUSPEND, text=True, check=True)
-        counts = pool.map(lambda arguments: count_instructions(stripped, preload, *arguments), SIMULATIONS.values())
+        counts = pool.map(lambda arguments: least_count(stripped, preload, *arguments), SIMULATIONS.values())
         return dict(zip(SIMULATIONS, counts))
 
 
