@@ -88,16 +88,12 @@ package struct Fuzzer {
   }
 
   package mutating func next() -> FuzzJob? {
-    let isIdle = learnedCount + unlearned.count == startedCount
-    // Once the search is over, nothing is gained by ignoring results.
-    let lag = runsLeft == 0 && isIdle ? 0 : min(3 + startedCount / 8, Self.maxRunsInFlight)
-    while learnedCount < startedCount - lag {
-      guard let record = unlearned.popFirst() else { return nil }
-      learn(record)
-      if learnedCount >= resumedCount { for index in rechecks.indices { rechecks[index].observe(record) } }
-      learnedCount += 1
-    }
-    guard var job = nextRecheck() ?? nextOfSearch() else { return nil }
+    guard catchUp(ignoringLast: min(3 + startedCount / 8, Self.maxRunsInFlight)) else { return nil }
+    let isTurnOfSearch = (startedCount + 1).isMultiple(of: Self.searchInterval)
+    var due = isTurnOfSearch ? nextOfSearch() ?? nextRecheck() : nextRecheck() ?? nextOfSearch()
+    // The search is over, but the latest results can make more rechecks due.
+    if due == nil, catchUp(ignoringLast: 0) { due = nextRecheck() }
+    guard var job = due else { return nil }
     job.budget = budget
     job.dependencies = dependencies.assumed(atPoint: job.point)
     if isGuided { job.knowledge = corpora[job.point].knowledge }
@@ -110,10 +106,21 @@ package struct Fuzzer {
     return job
   }
 
+  /// Learns from all runs but the latest ones. Returns false, and learns nothing, if one has not finished.
+  private mutating func catchUp(ignoringLast lag: Int) -> Bool {
+    guard learnedCount + unlearned.count >= startedCount - lag else { return false }
+    while learnedCount < startedCount - lag {
+      let record = unlearned.removeFirst()
+      learn(record)
+      if learnedCount >= resumedCount { for index in rechecks.indices { rechecks[index].observe(record) } }
+      learnedCount += 1
+    }
+    return true
+  }
+
   private mutating func nextRecheck() -> FuzzJob? {
     let due = rechecks.indices.filter { rechecks[$0].isDue }
-    let isTurnOfSearch = runsLeft > 0 && (startedCount + 1).isMultiple(of: Self.searchInterval)
-    guard !due.isEmpty, !isTurnOfSearch else { return nil }
+    guard !due.isEmpty else { return nil }
     return rechecks[due[(startedCount - startedCount / Self.searchInterval) % due.count]].job(nextNumber)
   }
 

@@ -135,6 +135,16 @@ struct FindingTests {
     #expect(try project.read("out/finding-1.yaml").contains("lost-write"))
   }
 
+  @Test("The rechecks go on when the search has run out of schedules", .slow, arguments: ["1", "2"])
+  func rechecksAfterSurvey(jobs: String) throws {
+    let project = try Project()
+    try project.build("NO_SYNC")
+    try #require(try project.hunt(runs: 1).status == 1)
+    try project.build()
+    let result = try project.states("hunt", "store.yaml", "--stages", "survey", "--jobs", jobs, "--out", "out")
+    #expect(result == (0, ["lost-write": "fixed"]))
+  }
+
   @Test("A finding is rechecked with the closest settings if its sweep point no longer exists", .slow)
   func changedSweep() throws {
     let project = try Project()
