@@ -20,20 +20,12 @@ struct RecoveryCheck {
     guard clients.baselineTolerance == nil, let recovery = clients.recovery(of: kinds), recovery.isPartial else {
       return false
     }
-    return latest(in: recovery) != nil || recovery.relapse?.provenLength ?? .zero > bound
+    return recovery.times.contains { $0.time > bound } || recovery.relapse?.provenLength ?? .zero > bound
       || recovery.mayBeLuckyStreak
   }
 
   private func latest(in recovery: Recovery) -> Recovery.Time? {
     recovery.times.filter { $0.lower > bound }.max { $0.time < $1.time }
-  }
-
-  /// Whether all late errors are one brief series that follows a streak. With more requests, it would not count.
-  private func hasIsolatedErrors(_ recovery: Recovery) -> Bool {
-    let streak = AvailabilityCheck.successesAfterDisruption
-    let timeline = clients.attempts(of: kinds).filter { $0.invoked >= recovery.heal }.tolerating(clients.tolerance)
-    let late = timeline.disruptions(endingAfter: streak).filter { $0.lastError.ended > recovery.heal + bound }
-    return late.count == 1 && late[0].successesBefore >= streak && late[0].provenLength <= bound
   }
 
   /// - Parameter quorumLoss: why a simulated cluster had no quorum; nil if it had one, or if that is unknown.
@@ -43,7 +35,6 @@ struct RecoveryCheck {
     }
     let times = recovery.times
     if let late = latest(in: recovery) {
-      if hasIsolatedErrors(recovery) { return .inconclusive("not checked: brief errors followed the recovery") }
       let (detail, clues) = describe(late, recovery)
       return quorumLoss.map { .inconclusive("\(detail): \($0)") } ?? .violated(detail, clues: clues)
     }
@@ -60,8 +51,7 @@ struct RecoveryCheck {
       return .inconclusive("not checked: requests hung \((late.start..<late.end).text), while no fault was active")
     }
     if let open = times.first(where: { !$0.hasRecovered }) {
-      return .inconclusive(
-        "not checked: no \(subject(open, times)) succeeded, but clients tried for only \(text(open, recovery))")
+      return .inconclusive("not checked: \(failure(of: open, recovery)), but clients stopped too soon to tell more")
     }
     if let vague = times.first(where: { $0.upper > bound }) {
       return .inconclusive(
@@ -87,9 +77,17 @@ struct RecoveryCheck {
       let detail = diagnosis.phrase(names, after: text(diagnosis.lastError.ended - recovery.heal))
       return (detail + lastError(diagnosis.lastError.error), diagnosis.clues(names))
     }
-    let (time, clues) = (text(late, recovery), clues(late.lastError))
-    if late.hasRecovered { return ("\(time), expected within \(text(bound))", [.kind("late")] + clues) }
-    return ("no \(subject(late, recovery.times)) succeeded in the \(time)" + lastError(late.lastError), clues)
+    guard !late.hasRecovered else {
+      return ("\(text(late, recovery)), expected within \(text(bound))", [.kind("late")] + clues(late.lastError))
+    }
+    return (failure(of: late, recovery) + lastError(late.lastError), clues(late.lastError))
+  }
+
+  private func failure(of time: Recovery.Time, _ recovery: Recovery) -> String {
+    let served = clients.attempts(of: kinds).filter { $0.isServed && !$0.isLocal && $0.invoked >= recovery.heal }
+    return served.attempts.contains { $0.operationClass == time.name }
+      ? "\(time.name)s still failed \(text(time, recovery))"
+      : "no \(subject(time, recovery.times)) succeeded in the \(text(time, recovery))"
   }
 
   private var operation: String { kinds == .all ? "operation" : "operation (\(kinds.rawValue))" }

@@ -4,11 +4,19 @@ import FaultlineTelemetry
 
 /// Unexpected errors that no clean window separates. Unlike an outage, a disruption may include successes.
 package struct Disruption: Sendable {
+  /// The fewest successes in a row that can end a disruption. This lets a tenth of the operations fail.
+  package static let minStreak = 20
+
   /// The errors in the order of their invocation; never empty.
   package fileprivate(set) var errors: [Attempt]
-  /// The number of successes in a row before the first error, and the most between two errors.
-  package let successesBefore: Int
-  fileprivate var longestStreak = 0
+  /// The number of successes in a row before each error.
+  fileprivate var streaks: [Int]
+
+  fileprivate var longestStreak: Int { streaks.dropFirst().max() ?? 0 }
+  /// The errors after the last streak that may have ended the disruption. They may have another cause.
+  fileprivate var tail: ArraySlice<Attempt> {
+    streaks.lastIndex { $0 >= Self.minStreak }.map { errors[$0...] } ?? []
+  }
 
   /// The number of successes after the last error that are too many for a lucky streak.
   package var attemptsToEnd: Int { Recovery.streakFactor * longestStreak }
@@ -47,9 +55,9 @@ extension Timeline {
       }
       if let last = disruptions.indices.last, streak < successes {
         disruptions[last].errors.append(attempt)
-        disruptions[last].longestStreak = max(disruptions[last].longestStreak, streak)
+        disruptions[last].streaks.append(streak)
       } else {
-        disruptions.append(Disruption(errors: [attempt], successesBefore: streak))
+        disruptions.append(Disruption(errors: [attempt], streaks: [streak]))
       }
       streak = 0
       end = index + 1
@@ -133,17 +141,13 @@ package struct Recovery: Sendable {
 
   /// The errors that the faults have left behind; nil if a clean window followed the heal.
   private var aftermath: Disruption? {
-    disruptions.first.flatMap { $0.successesBefore < Self.minAttempts ? $0 : nil }
+    disruptions.first.flatMap { $0.streaks[0] < Self.minAttempts ? $0 : nil }
   }
 
   /// All errors after the first clean window; nil if there are too few to matter.
   package var relapse: Disruption? {
     let later = disruptions.dropFirst(aftermath == nil ? 0 : 1)
-    guard var relapse = later.first else { return nil }
-    for next in later.dropFirst() {
-      relapse.errors += next.errors
-      relapse.longestStreak = max(relapse.longestStreak, next.successesBefore, next.longestStreak)
-    }
+    let relapse = Disruption(errors: later.flatMap(\.errors), streaks: later.flatMap(\.streaks))
     return relapse.errors.count < Timeline.minSignificantErrors ? nil : relapse
   }
 
@@ -163,7 +167,7 @@ package struct Recovery: Sendable {
 
   /// Returns how many more attempts the window needs. Those that began after a pending one do not count yet.
   package func missingAttempts(atLeast minimum: Int = minAttempts) -> Int {
-    let longest = disruptions.map { max($0.successesBefore, $0.longestStreak) }.max() ?? 0
+    let longest = disruptions.flatMap(\.streaks).max() ?? 0
     let needed = max(minimum, tolerance.minAttempts, attemptsToRuleOutLuck(afterStreaksOf: longest))
     let firstPending = pending.first?.invoked ?? .never
     return max(0, needed - window.count { $0.invoked < firstPending })
@@ -342,8 +346,8 @@ package struct Recovery: Sendable {
     package let since: Instant
     /// The time from `since` to the success, or to the last failure if there was none.
     package let time: Nanoseconds
-    /// The bounds of the true recovery time, which allow for the time in which clients were idle.
-    package let lower, upper: Nanoseconds
+    /// The bounds of the true recovery time. They allow for idle clients, and for last errors with another cause.
+    package fileprivate(set) var lower, upper: Nanoseconds
   }
 
   /// The recovery time of each class that was attempted since the heal.
@@ -357,8 +361,14 @@ package struct Recovery: Sendable {
       // Health checks are far apart, and add nothing to the operations unless they fail.
       let isRedundant = first.origin == .healthCheck && self.attempts.contains { $0.origin == .workload }
       let lastError = errors.last { $0.operationClass == name }
-      return (isDelayed || isRedundant) && lastError == nil
-        ? nil : time(of: attempts, named: name, after: lastError)
+      if isDelayed || isRedundant, lastError == nil { return nil }
+      var time = time(of: attempts, named: name, after: lastError)
+      if let tail = aftermath?.tail, let start = tail.first?.invoked, let end = tail.last?.invoked {
+        let earlierError = errors.dropLast(tail.count).last { $0.operationClass == name }
+        let withoutTail = self.time(of: attempts, named: name, after: earlierError)
+        time.lower = min(time.lower, max(withoutTail.lower, end - start))
+      }
+      return time
     }
   }
 

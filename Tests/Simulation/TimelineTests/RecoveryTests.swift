@@ -107,6 +107,15 @@ struct RecoveryTests {
     #expect(times.map(\.time) == [.milliseconds(899)])
   }
 
+  @Test(
+    "Errors after 20 successes may have another cause, so they prove only their own duration",
+    arguments: [(19, "x", 2299), (20, "x", 299), (20, "xxxxxxxxxxx", 1000)])
+  func doubtfulErrors(streak: Int, errors: String, milliseconds: Int64) {
+    let times = Recovery(timeline("xx" + successes(streak) + errors + successes(200)), since: .zero).times
+    #expect(times.map(\.lower) == [.milliseconds(milliseconds)])
+    #expect(times.allSatisfy { $0.upper > .seconds(2) })
+  }
+
   @Test("Errors after a clean window are a relapse, which does not change the recovery time")
   func relapse() {
     let recovery = Recovery(timeline("xx" + successes(60) + "x.xx."), since: .zero)

@@ -11,9 +11,6 @@ struct AvailabilityCheck {
   /// A period in which the service is owed, and in which no fault begins or ends.
   private typealias Window = ArraySlice<GroupState>
 
-  /// The number of successes in a row that end a disruption. It lets a tenth of the operations fail.
-  static let successesAfterDisruption = 20
-
   private let clients: ClientMeasures
   private let plan: GroupPlan
   private let states: [GroupState]
@@ -99,7 +96,7 @@ struct AvailabilityCheck {
     -> [PartialOutage]
   {
     guard timeline.attempts.contains(where: \.hasFailed) else { return [] }
-    let classes = timeline.classes.map { ("\($0)", "\($0)", $1, Self.successesAfterDisruption) }
+    let classes = timeline.classes.map { ("\($0)", "\($0)", $1, Disruption.minStreak) }
     // A subject may get too few of the operations for a streak, so it fails only without any success.
     let subjects = dimensions.flatMap(timeline.attempts.grouped).map { ($0.phrase([]), $0.category, $1, 1) }
     return (classes + subjects).flatMap { name, category, operations, successes in
