@@ -109,6 +109,12 @@ package struct Field: Sendable {
     return text
   }
 
+  /// Converts a string with `parse`, which returns nil to reject it.
+  package func parsed<Value>(_ expected: String, _ parse: (String) -> Value?) throws(ScenarioError) -> Value {
+    guard let result = parse(try text(expected)) else { throw mismatch(expected: expected) }
+    return result
+  }
+
   package func flag() throws(ScenarioError) -> Bool {
     guard case .text(let text, plain: true) = value.content, text == "true" || text == "false" else {
       throw mismatch(expected: "true or false")

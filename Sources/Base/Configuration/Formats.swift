@@ -170,6 +170,35 @@ extension Format where Value: Equatable & Sendable {
 }
 
 extension Format {
+  /// Creates the format of a string that `parse` converts, or rejects by returning nil.
+  package init(
+    expected: String, parse: @escaping @Sendable (String) -> Value?, write: @escaping @Sendable (Value) -> Tree,
+    schema: @autoclosure @escaping @Sendable () -> SchemaValue = ["type": "string"]
+  ) {
+    self.init(
+      read: { field throws(ScenarioError) in try field.parsed(expected, parse) }, write: write, schema: schema())
+  }
+
+  /// Returns the format of one string in this format, or of a non-empty list of them.
+  package func oneOrMore(_ expected: String) -> Format<[Value]> {
+    Format<[Value]>(
+      read: { field throws(ScenarioError) in try field.oneOrMore(expected).map(self.read) },
+      write: { Tree.list($0.map(self.write)) }, schema: ["type": ["string", "array"], "items": schema])
+  }
+
+  /// Returns the format of a map from arbitrary keys to values in this format.
+  package func keyed(_ expected: String) -> Format<[String: Value]> {
+    Format<[String: Value]>(
+      read: { field throws(ScenarioError) in
+        guard let entries = field.entries else { throw field.mismatch(expected: expected) }
+        var values: [String: Value] = [:]
+        for (key, entry) in entries { values[key] = try self.read(entry) }
+        return values
+      },
+      write: { Tree.map(sorting: $0.mapValues(self.write)) },
+      schema: ["type": "object", "additionalProperties": schema])
+  }
+
   /// Returns a format that also accepts `word`, which is parsed as nil.
   package func orNil(_ word: String) -> Format<Value?> {
     Format<Value?>(
@@ -183,15 +212,9 @@ extension Format {
 
 extension Format<[String: String]> {
   /// A map from arbitrary keys to strings.
-  package static let texts = Format(
-    read: { field throws(ScenarioError) in
-      guard let entries = field.entries else { throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}") }
-      var texts: [String: String] = [:]
-      for (key, value) in entries { texts[key] = try value.text("a string") }
-      return texts
-    },
-    write: { .map(sorting: $0.mapValues(Tree.string)) },
-    schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
+  package static let texts = Format<String>(
+    read: Format<String>.text.read, write: Tree.string, schema: ["type": ["string", "number", "boolean"]]
+  ).keyed("a map such as {LOG_LEVEL: debug}")
 }
 
 extension Format<String> {

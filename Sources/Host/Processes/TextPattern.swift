@@ -73,10 +73,5 @@ extension Format<TextPattern> {
 }
 
 extension Format<[TextPattern]> {
-  package static let patterns = Format(
-    read: { field throws(ScenarioError) in
-      try field.oneOrMore("regular expressions").map(Format<TextPattern>.pattern.read)
-    },
-    write: { Tree.list($0.map { Tree.string($0.text) }) },
-    schema: ["type": ["string", "array"], "items": ["type": "string"]])
+  package static let patterns = Format<TextPattern>.pattern.oneOrMore("regular expressions")
 }

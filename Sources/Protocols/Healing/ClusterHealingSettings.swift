@@ -117,11 +117,9 @@ extension Sensor {
     return Format<Double>(
       read: { field throws(ScenarioError) in
         if isDuration { return try Format<Nanoseconds>.duration(.zero ... .seconds(86_400)).read(field).seconds }
-        let expected = "a number from 0 to 1e12, or off"
-        guard let value = Double(try field.text(expected)), (0...1e12).contains(value) else {
-          throw field.mismatch(expected: expected)
+        return try field.parsed("a number from 0 to 1e12, or off") { text -> Double? in
+          Double(text).flatMap { (0...1e12).contains($0) ? $0 : nil }
         }
-        return value
       },
       write: { isDuration ? .duration(Nanoseconds(Int64(($0 * 1e9).rounded()))) : .plain("\($0)") },
       schema: ["type": ["string", "number"]]

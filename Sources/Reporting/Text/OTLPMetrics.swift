@@ -75,10 +75,7 @@ package enum OTLPMetrics {
       if let unit = metric.unit { json.member("unit", unit == .seconds ? "s" : unit == .bytes ? "By" : "1") }
       json.object(form) { json in
         if metric.kind != .gauge { json.member("aggregationTemporality", 2) }
-        if metric.kind == .counter {
-          json.key("isMonotonic")
-          json.value(true)
-        }
+        if metric.kind == .counter { json.member("isMonotonic", encoding: true) }
         json.array("dataPoints", of: samples, point)
       }
     }

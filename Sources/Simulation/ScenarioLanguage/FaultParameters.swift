@@ -103,13 +103,8 @@ extension PlannedFault.ChoiceKey {
 }
 
 extension Format<String> {
-  fileprivate static let faultName = Format(
-    read: { field throws(ScenarioError) in
-      let expected = "a string of 1 to 200 characters"
-      let name = try field.text(expected)
-      guard (1...200).contains(name.unicodeScalars.count) else { throw field.mismatch(expected: expected) }
-      return name
-    },
+  fileprivate static let faultName = Format<String>(
+    expected: "a string of 1 to 200 characters", parse: { (1...200).contains($0.unicodeScalars.count) ? $0 : nil },
     write: Tree.string, schema: ["type": "string", "minLength": 1, "maxLength": 200])
 }
 

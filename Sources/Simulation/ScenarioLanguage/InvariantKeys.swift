@@ -73,8 +73,5 @@ extension NodeInvariant {
 }
 
 extension Format<[String]> {
-  static let valueNames = Format(
-    read: { field throws(ScenarioError) in try field.oneOrMore("value names").map(Format<String>.text.read) },
-    write: { Tree.list($0.map(Tree.string)) },
-    schema: ["type": ["string", "array"], "items": ["type": "string"]])
+  static let valueNames = Format<String>.text.oneOrMore("value names")
 }

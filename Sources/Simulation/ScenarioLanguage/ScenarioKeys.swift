@@ -140,13 +140,9 @@ extension Scenario {
 }
 
 extension Format<String> {
-  fileprivate static let name = Format(
-    read: { field throws(ScenarioError) in
-      let expected = "at most 64 lowercase letters, digits and hyphens, with no leading hyphen"
-      let name = try field.text(expected)
-      guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: expected) }
-      return name
-    },
+  fileprivate static let name = Format<String>(
+    expected: "at most 64 lowercase letters, digits and hyphens, with no leading hyphen",
+    parse: { ScenarioReader.isName($0, limit: 64) ? $0 : nil },
     write: Tree.word, schema: ["type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,63}$"])
 }
 

@@ -55,14 +55,9 @@ private struct PrioritySchedule {
 
 extension Format<Nanoseconds> {
   fileprivate static func duration(within duration: Nanoseconds) -> Format {
-    Format(
-      read: { field throws(ScenarioError) in
-        let length = try field.positiveDuration()
-        guard length <= duration else {
-          throw field.mismatch(expected: "a time no longer than the run's duration of \(Units.text(duration))")
-        }
-        return length
-      },
-      write: Tree.duration, schema: ScenarioSchema.reference("duration"))
+    positiveDuration.checked { length, field throws(ScenarioError) in
+      guard length > duration else { return }
+      throw field.mismatch(expected: "a time no longer than the run's duration of \(Units.text(duration))")
+    }
   }
 }

@@ -90,9 +90,7 @@ extension Sampler {
   fileprivate init(_ field: Field) throws(ScenarioError) {
     guard field.entries != nil else {
       let expected = "always_on, always_off, or a map with \(alternatives(Self.kinds))"
-      guard let index = Self.words.firstIndex(of: try field.text(expected)) else {
-        throw field.mismatch(expected: expected)
-      }
+      let index = try field.parsed(expected) { Self.words.firstIndex(of: $0) }
       self = index == 0 ? .alwaysOn : .alwaysOff
       return
     }

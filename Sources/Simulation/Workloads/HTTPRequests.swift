@@ -35,12 +35,8 @@ package struct HTTPRequest: Hashable, Sendable {
   package var line: String { "\(method) http://\(host):\(port)\(path)" + (body.isEmpty ? "" : " \(body)") }
 
   package static let format = Format<Self>(
-    read: { field throws(ScenarioError) in
-      let expected = "a method, a URL without TLS and an optional body, such as GET http://api:8080/status"
-      guard let request = Self(line: try field.text(expected)) else { throw field.mismatch(expected: expected) }
-      return request
-    },
-    write: { Tree.string($0.line) }, schema: ["type": "string"])
+    expected: "a method, a URL without TLS and an optional body, such as GET http://api:8080/status",
+    parse: { Self(line: $0) }, write: { Tree.string($0.line) })
 }
 
 /// Plain requests to a service. There is no consistency model, so only the recovery rule judges the responses.
@@ -54,11 +50,7 @@ package struct HTTPRequests: Workload {
   package var keys: [Key<Self>] {
     [
       Key(
-        "requests", \.requests,
-        Format(
-          read: { field throws(ScenarioError) in try field.oneOrMore("requests").map(HTTPRequest.format.read) },
-          write: { Tree.list($0.map(HTTPRequest.format.write)) },
-          schema: ["type": ["string", "array"], "items": ["type": "string"]]),
+        "requests", \.requests, HTTPRequest.format.oneOrMore("requests"),
         "The requests to send in turn, such as `POST http://api:8000/orders {\"id\": ${id}}`. The host is a node or a "
           + "role, and `${id}` is a number that no other request has."
       ).otherwise("required for `http`"),

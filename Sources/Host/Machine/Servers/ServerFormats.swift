@@ -27,16 +27,13 @@ extension Format<String> {
 }
 
 extension Format<UInt32> {
-  static let address = Format(
-    read: { field throws(ScenarioError) in
-      let expected = "the IPv4 address of a host, such as 172.20.0.2"
-      let text = try field.text(expected)
-      guard let ip = SocketAddress.parseIP(text), (1..<224).contains(ip >> 24), ip >> 24 != 127 else {
-        throw field.mismatch(expected: expected)
-      }
+  static let address = Format<UInt32>(
+    expected: "the IPv4 address of a host, such as 172.20.0.2",
+    parse: { text in
+      guard let ip = SocketAddress.parseIP(text), (1..<224).contains(ip >> 24), ip >> 24 != 127 else { return nil }
       return ip
     },
-    write: { Tree.string(SocketAddress.text($0)) }, schema: ["type": "string"])
+    write: { Tree.string(SocketAddress.text($0)) })
 }
 
 extension Format<[String: ServerSettings.Program.Condition]> {

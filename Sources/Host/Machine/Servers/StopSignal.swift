@@ -13,12 +13,8 @@ struct StopSignal: Hashable, Sendable {
 
   static let terminate = StopSignal(number: OperatorAction.Signal.terminate.number)
 
-  static let format = Format(
-    read: { field throws(ScenarioError) in
-      let expected = "a signal such as SIGINT, QUIT or 15"
-      guard let signal = StopSignal(try field.text(expected)) else { throw field.mismatch(expected: expected) }
-      return signal
-    },
+  static let format = Format<StopSignal>(
+    expected: "a signal such as SIGINT, QUIT or 15", parse: { StopSignal($0) },
     write: { .plain($0.name) }, schema: ["type": ["string", "integer"]])
 
   let number: Int32

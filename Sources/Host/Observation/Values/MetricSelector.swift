@@ -8,15 +8,13 @@ package struct MetricSelector: Hashable, Sendable {
   private let labels: String
 
   static let format = Format<Self>(
-    read: { field throws(ScenarioError) in
-      let expected = "the name of a metric with optional labels, such as requests_total{code=\"500\"}"
-      let text = try field.text(expected)
+    expected: "the name of a metric with optional labels, such as requests_total{code=\"500\"}",
+    parse: { text in
       let name = String(text.prefix { $0 != "{" })
       let selector = Self(name: name, labels: String(text.dropFirst(name.count)))
-      guard selector.example?.name == name else { throw field.mismatch(expected: expected) }
-      return selector
+      return selector.example?.name == name ? selector : nil
     },
-    write: { Tree.string($0.text) }, schema: ["type": "string"])
+    write: { Tree.string($0.text) })
 
   var text: String { name + labels }
   private var example: Scrape.Sample? { Scrape.Sample(ArraySlice("\(text) 0".utf8)) }

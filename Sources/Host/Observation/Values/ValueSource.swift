@@ -71,18 +71,12 @@ package struct ValueSource: Hashable, Sendable {
   /// Returns the format of the `values` section.
   package static func format(_ placeholders: Placeholders) -> Format<[String: ValueSource]> {
     let keys = keys(placeholders)
-    return Format(
-      read: { field throws(ScenarioError) in
-        guard let entries = field.entries else { throw field.mismatch(expected: "a map from names to patterns") }
-        var sources: [String: ValueSource] = [:]
-        for (name, entry) in entries {
-          sources[name] =
-            entry.entries == nil ? ValueSource(log: try placeholders.pattern.read(entry)) : try keys.read(entry)
-        }
-        return sources
+    return Format<ValueSource>(
+      read: { entry throws(ScenarioError) in
+        entry.entries == nil ? ValueSource(log: try placeholders.pattern.read(entry)) : try keys.read(entry)
       },
-      write: { .map(sorting: $0.mapValues(keys.format.write)) },
-      schema: ["type": "object", "additionalProperties": ["anyOf": [["type": "string"], keys.schema]]])
+      write: keys.format.write, schema: ["anyOf": [["type": "string"], keys.schema]]
+    ).keyed("a map from names to patterns")
   }
 
   /// Returns the source of one series of a histogram, such as `_sum`.

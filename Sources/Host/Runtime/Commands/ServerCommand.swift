@@ -151,19 +151,7 @@ package struct Placeholders: Sendable {
     }
   }
 
-  package var commands: Format<[String: ServerCommand]> {
-    Format(
-      read: { field throws(ScenarioError) in
-        guard let entries = field.entries else { throw field.mismatch(expected: "a map from names to commands") }
-        var commands: [String: ServerCommand] = [:]
-        for (name, value) in entries { commands[name] = try command.read(value) }
-        return commands
-      },
-      write: {
-        .map(sorting: $0.mapValues(command.write))
-      },
-      schema: ["type": "object", "additionalProperties": command.schema])
-  }
+  package var commands: Format<[String: ServerCommand]> { command.keyed("a map from names to commands") }
 
   package var command: Format<ServerCommand> {
     Format(

@@ -91,11 +91,9 @@ private final class ParameterReader: ExtensionParameters {
 
   func number(_ key: String, in bounds: ClosedRange<Double>, default fallback: Double?) throws -> Double {
     try read(key, fallback) { field in
-      let expected = "a number from \(bounds.lowerBound) to \(bounds.upperBound)"
-      guard let number = Double(try field.text(expected)), bounds.contains(number) else {
-        throw field.mismatch(expected: expected)
+      try field.parsed("a number from \(bounds.lowerBound) to \(bounds.upperBound)") { text -> Double? in
+        Double(text).flatMap { bounds.contains($0) ? $0 : nil }
       }
-      return number
     }
   }
 
