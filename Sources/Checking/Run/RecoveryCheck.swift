@@ -48,7 +48,8 @@ struct RecoveryCheck {
     if clients.isReal || recovery.lastError != nil,
       let late = outages.first(where: { $0.length - $0.idleAfter > bound })
     {
-      return .inconclusive("not checked: requests hung \((late.start..<late.end).text), while no fault was active")
+      return .inconclusive(
+        "not checked: requests hung or failed \((late.start..<late.end).text), while no fault was active")
     }
     if let open = times.first(where: { !$0.hasRecovered }) {
       return .inconclusive("not checked: \(failure(of: open, recovery)), but clients stopped too soon to tell more")

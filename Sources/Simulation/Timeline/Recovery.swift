@@ -11,12 +11,10 @@ package struct Disruption: Sendable {
   package fileprivate(set) var errors: [Attempt]
   /// The number of successes in a row before each error.
   fileprivate var streaks: [Int]
+  /// The errors after the last streak that may have ended the disruption. They may have another cause.
+  fileprivate var tail: [Attempt] = []
 
   fileprivate var longestStreak: Int { streaks.dropFirst().max() ?? 0 }
-  /// The errors after the last streak that may have ended the disruption. They may have another cause.
-  fileprivate var tail: ArraySlice<Attempt> {
-    streaks.lastIndex { $0 >= Self.minStreak }.map { errors[$0...] } ?? []
-  }
 
   /// The number of successes after the last error that are too many for a lucky streak.
   package var attemptsToEnd: Int { Recovery.streakFactor * longestStreak }
@@ -41,10 +39,12 @@ extension Timeline {
     Self.split(attempts, attempts.map(\.hasFailed), endingAfter: successes).disruptions
   }
 
+  /// - Parameter deadTimes: the times in which a part of the system was down. No streak in them ends a disruption.
   /// - Returns: the disruptions, and the index of the first attempt after the last one.
-  fileprivate static func split(_ attempts: [Attempt], _ isError: [Bool], endingAfter successes: Int) -> (
-    disruptions: [Disruption], end: Int
-  ) {
+  fileprivate static func split(
+    _ attempts: [Attempt], _ isError: [Bool], endingAfter successes: Int,
+    outside deadTimes: RangeSet<Instant> = .init()
+  ) -> (disruptions: [Disruption], end: Int) {
     var disruptions: [Disruption] = []
     var streak = 0
     var end = 0
@@ -53,11 +53,15 @@ extension Timeline {
         if attempt.origin != .probe { streak += 1 }
         continue
       }
-      if let last = disruptions.indices.last, streak < successes {
-        disruptions[last].errors.append(attempt)
-        disruptions[last].streaks.append(streak)
-      } else {
-        disruptions.append(Disruption(errors: [attempt], streaks: [streak]))
+      let evidence = end > 0 && deadTimes.contains(attempts[end - 1].invoked) ? 0 : streak
+      if disruptions.isEmpty || evidence >= successes { disruptions.append(Disruption(errors: [], streaks: [])) }
+      let last = disruptions.count - 1
+      disruptions[last].errors.append(attempt)
+      disruptions[last].streaks.append(streak)
+      if evidence >= Disruption.minStreak {
+        disruptions[last].tail = [attempt]
+      } else if !disruptions[last].tail.isEmpty {
+        disruptions[last].tail.append(attempt)
       }
       streak = 0
       end = index + 1
@@ -125,7 +129,20 @@ package struct Recovery: Sendable {
         hasServed[route] = hasServed[route] == true || attempt.isServed
       }
     }
-    (disruptions, windowStart) = Timeline.split(attempts, isError, endingAfter: Self.minAttempts)
+    let deadTimes = Self.deadTimes(errors: partialErrors, among: attempts)
+    (disruptions, windowStart) = Timeline.split(
+      attempts, isError, endingAfter: Self.minAttempts, outside: deadTimes)
+  }
+
+  /// Returns the times in which a subject, such as a rarely used key, had several of these errors and no success.
+  private static func deadTimes(errors: [Attempt], among attempts: [Attempt]) -> RangeSet<Instant> {
+    guard errors.count >= Timeline.minSignificantErrors else { return RangeSet() }
+    let evidence = (errors + attempts.filter(\.isServed)).sorted { $0.invoked < $1.invoked }
+    let outages = Subject.Dimension.allCases.flatMap(evidence.grouped).flatMap { _, own in
+      Timeline.split(own, own.map(\.hasFailed), endingAfter: 1).disruptions
+    }
+    let significant = outages.filter { $0.errors.count >= Timeline.minSignificantErrors }
+    return RangeSet(significant.map { $0.start..<$0.lastError.invoked })
   }
 
   /// The last unexpected error; nil if there was none.

@@ -50,8 +50,6 @@ package struct Tolerance: Hashable, Sendable {
   private static let spareCapacity = 3.0
   /// A sample without errors may have been expected to have this many, by the rule of three.
   private static let unseenErrors = 3.0
-  /// A kind is known to be more reliable than the others only if their rate would have given it this many errors.
-  private static let minExpectedErrors = 7.0
   /// The number of attempts that it takes to tell a tolerated error rate from a higher one.
   private static let minAttemptsWithRates = 300
   /// A rate that is higher by this much must have the time to fill a bucket.
@@ -84,11 +82,13 @@ package struct Tolerance: Hashable, Sendable {
         serversInRole[kind] = max(1, all.grouped(by: .server).count { $0.attempts.last?.hasSucceeded == true })
       }
       var least = Bucket(fitting: attempts)
-      // Whatever makes some operations fail, such as a slow disk, now and then hits the others too.
+      // Whatever makes some operations fail, such as a slow disk, may hit the others too, as far as their sample
+      // could have missed it.
       if kind.node == nil, pooledRate > 0 {
-        let isRare = Double(attempts.count) * pooledRate < Self.minExpectedErrors
-        let unseen = Bucket(rate: Self.unseenErrors / Double(max(1, attempts.count)), capacity: Self.spareCapacity)
-        least = least.widened(to: isRare ? otherBucket : unseen)
+        let rate = min(otherBucket.rate, Self.unseenErrors / Double(max(1, attempts.count)))
+        let chanceOfNoError = attempts.reduce(1) { chance, _ in chance * (1 - pooledRate) }
+        let capacity = max(Self.spareCapacity, chanceOfNoError * otherBucket.capacity)
+        least = least.widened(to: Bucket(rate: rate, capacity: capacity))
       }
       guard least.rate > 0 || otherBucket.rate > 0 else { continue }
       buckets[kind] = Self.dimensions.map { dimension in

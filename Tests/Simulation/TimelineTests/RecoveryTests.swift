@@ -124,6 +124,16 @@ struct RecoveryTests {
     #expect(Recovery(timeline(successes(60) + "x" + successes(60) + "x."), since: .zero).relapse == nil)
   }
 
+  @Test("Successes of other keys do not end the errors of a dead one", arguments: [(60, 18_299), (61, 299)])
+  func rareKey(keys: Int, milliseconds: Int64) {
+    let attempts = timeline(successes(600)) { attempt, number in
+      attempt.key = .integer(Int64(number % keys))
+      if number % 60 == 1, number < 200 { attempt.outcome = .fail }
+    }
+    let times = Recovery(attempts, since: .zero).times
+    #expect(times.map(\.lower) == [.milliseconds(milliseconds)])
+  }
+
   @Test("A window must outlast the time between two errors, however many attempts it has")
   func periodic() {
     #expect(Recovery(timeline("xx" + successes(69) + "x."), since: .zero).minWindowTime == .seconds(14))
@@ -212,6 +222,20 @@ struct RecoveryTests {
     let tolerance = Tolerance(baseline: attempts(failingReads: 4_000))
     #expect(Recovery(attempts(failingReads: 1_000), since: .zero, tolerating: tolerance).lastError == nil)
     #expect(Recovery(attempts(failingReads: 100), since: .zero, tolerating: tolerance).lastError != nil)
+  }
+
+  @Test("A burst of failed writes in the baseline does not excuse reads that keep failing")
+  func burst() {
+    func attempts(failing fails: (Int) -> Bool) -> Timeline {
+      timeline(successes(300)) { attempt, number in
+        attempt.kind = .init(number.isMultiple(of: 2) ? "get" : "put")
+        if fails(number) { attempt.outcome = .fail }
+      }
+    }
+    let burst = attempts { (10..<30).contains($0) && !$0.isMultiple(of: 2) }
+    let tolerance = Tolerance(baseline: burst)
+    #expect(Recovery(burst, since: .zero, tolerating: tolerance).lastError == nil)
+    #expect(Recovery(attempts { $0 % 20 == 2 }, since: .zero, tolerating: tolerance).lastError != nil)
   }
 
   @Test("A baseline that starts late or dies tolerates nothing")
