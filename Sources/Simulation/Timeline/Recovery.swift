@@ -138,9 +138,10 @@ package struct Recovery: Sendable {
   private static func deadTimes(errors: [Attempt], among attempts: [Attempt]) -> RangeSet<Instant> {
     guard errors.count >= Timeline.minSignificantErrors else { return RangeSet() }
     let evidence = (errors + attempts.filter(\.isServed)).sorted { $0.invoked < $1.invoked }
-    let outages = Subject.Dimension.allCases.flatMap(evidence.grouped).flatMap { _, own in
-      Timeline.split(own, own.map(\.hasFailed), endingAfter: 1).disruptions
-    }
+    let subjects = Subject.Dimension.allCases.flatMap(evidence.grouped).map(\.attempts)
+    // The subject of a key has only one kind of operation.
+    let keys = Array(Dictionary(grouping: evidence, by: \.key).values)
+    let outages = (subjects + keys).flatMap { Timeline.split($0, $0.map(\.hasFailed), endingAfter: 1).disruptions }
     let significant = outages.filter { $0.errors.count >= Timeline.minSignificantErrors }
     return RangeSet(significant.map { $0.start..<$0.lastError.invoked })
   }

@@ -128,6 +128,7 @@ struct RecoveryTests {
   func rareKey(keys: Int, milliseconds: Int64) {
     let attempts = timeline(successes(600)) { attempt, number in
       attempt.key = .integer(Int64(number % keys))
+      attempt.kind = .init(number < 100 ? "put" : "cas")
       if number % 60 == 1, number < 200 { attempt.outcome = .fail }
     }
     let times = Recovery(attempts, since: .zero).times
