@@ -42,7 +42,11 @@ def check(command, shown, directory):
 @pytest.mark.parametrize(
     "page",
     [
+        "reference/crdt",
+        "reference/healing",
+        "reference/identity",
         "reference/telemetry",
+        "reference/workloads",
         "how-to/monitoring",
         "how-to/findings",
         "how-to/policies",

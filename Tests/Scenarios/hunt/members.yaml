@@ -21,6 +21,8 @@ workload:
   mix: {put: 45%, get: 35%, cas: 20%}
   reads: {read_index: 50%, lease: 30%, follower: 20%}
   keys: {zipf: {count: 12, exponent: 0.8}}
+  # A client that loses a packet tries the removed nodes too. With two losses, that can take more than a second.
+  timeout: 2s
   start: 500ms
   stop: 59s
 faults:

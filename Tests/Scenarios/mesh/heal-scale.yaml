@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-scale
-description: Background load uses a third of every CPU in a busy mesh. Spare nodes enter service, and leave when the load ends.
+description: Background load uses a third of every CPU in a busy mesh. Spare nodes enter service, and leave once they are idle.
 duration: 160s
 cluster:
   nodes: 9
@@ -22,5 +22,6 @@ faults:
 expect:
   - safety
   - {measure: availability, at_least: 90%}
-  - {measure: remediations, at_least: 3}
+  # The requests need four CPUs, and the load leaves six nodes with 3.9. Two spares are enough.
+  - {measure: remediations, at_least: 2}
   - {measure: incidents_open, at_most: 0}

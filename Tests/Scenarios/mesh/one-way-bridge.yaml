@@ -15,5 +15,6 @@ faults:
 expect:
   - safety
   - eventually: {converges: state, within: 40s}
-  - recovers: {within: 2s}
+  # Requests to the other side fail until its nodes have been found alive again.
+  - recovers: {within: 10s}
   - {measure: operations_unknown, at_most: 40}

@@ -1,6 +1,6 @@
 # X11: Each success raises a threshold, until faults stay below it.
 faultline: 1
-name: x11-heals-1
+name: x11-recovers-1
 description: A host is repeatedly overloaded, and its keys fail over each time. The last overload must be detected like the first.
 seed: 1
 duration: 32m

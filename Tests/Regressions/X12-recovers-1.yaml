@@ -1,6 +1,6 @@
 # X12: Cooldowns never expire, so a failed remediation is not retried for as long as the fault lasts.
 faultline: 1
-name: x12-heals-1
+name: x12-recovers-1
 description: Most coordinators are down when a host becomes overloaded, so its keys cannot fail over. The failover is retried when the coordinators recover.
 seed: 1
 duration: 4m

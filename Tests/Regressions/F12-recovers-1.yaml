@@ -3,7 +3,7 @@
 # n1 is the only coordinator, and restarts itself because of runaway CPU use. Another host then becomes overloaded,
 # and its keys can fail over only if n1 is still coordinating.
 faultline: 1
-name: f12-heals-1
+name: f12-recovers-1
 seed: 1
 duration: 3m
 cluster:

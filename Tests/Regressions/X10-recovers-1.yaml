@@ -1,6 +1,6 @@
 # X10: Of several simultaneous symptoms, only the first in a fixed order is diagnosed.
 faultline: 1
-name: x10-heals-1
+name: x10-recovers-1
 description: Background load uses a node's CPU while one of its links drops half of its messages. Both faults must be diagnosed and remediated.
 seed: 1
 duration: 90s
