@@ -41,6 +41,18 @@ def server(expectation, mode, workload="register", **settings):
     return make
 
 
+def agreement(expectation, mode):
+    """A server that keeps reporting its values, because nodes must be compared after each fault. n1 always leads."""
+
+    def make(is_sabotaged, command):
+        scenario = server(expectation, mode)(is_sabotaged, command)
+        scenario["cluster"]["server"]["environment"]["REPEATS_VALUES"] = "yes"
+        scenario.setdefault("settle", {})["skip"] = ["failover"]
+        return scenario
+
+    return make
+
+
 def raft(expectation, sabotaged, correct):
     """A simulated cluster with three voters and a spare."""
 
@@ -116,9 +128,9 @@ CHECKS = {
     "eventually.converges": Check(
         server({"eventually": {"converges": "applied", "within": "1s"}}, "lags"), SCRIPTED + ["hunt"], "converges"
     ),
-    "consensus": Check(server("consensus", "two-leaders"), SCRIPTED + ["hunt"], "one-leader-per-term"),
+    "consensus": Check(agreement("consensus", "two-leaders"), SCRIPTED + ["hunt"], "one-leader-per-term"),
     "agree": Check(
-        server({"agree": {"value": "checksum", "for_each": "applied"}}, "diverges"), SCRIPTED + ["hunt"]
+        agreement({"agree": {"value": "checksum", "for_each": "applied"}}, "diverges"), SCRIPTED + ["hunt"]
     ),
     "monotonic": Check(server({"monotonic": {"value": "commit"}}, "goes-back")),
     "without": Check(server({"without": "G1a"}, "denies-writes", "list-append"), name="G1a"),

@@ -21,6 +21,7 @@ from store import Conflict, Store
 FOREVER = 1e6
 # Every kind of operation must succeed first, or the failure cannot be distinguished from a misconfigured scenario.
 SECONDS_BEFORE_HANG = 1
+SECONDS_BETWEEN_REPORTS = 0.5
 DEAD_KEYS = ("k1", 1, "1")
 GARBAGE = "39######"
 
@@ -71,7 +72,16 @@ def report_values():
     checksum = "b" if is_gateway and sabotage == "diverges" else "a"
     for index in {"lags": [1] if is_gateway else [1, 2], "goes-back": [2, 1]}.get(sabotage, [1, 2]):
         values = {"term": 1, "role": role, "commit": index, "applied": index, "checksum": checksum}
-        print(json.dumps({"values": values}), flush=True)
+        line = json.dumps({"values": values})
+        print(line, flush=True)
+    if "REPEATS_VALUES" in os.environ:
+        _thread.start_new_thread(repeat, (line,))
+
+
+def repeat(line):
+    while True:
+        time.sleep(SECONDS_BETWEEN_REPORTS)
+        print(line, flush=True)
 
 
 def execute(request):
