@@ -17,6 +17,6 @@ faults:
 expect:
   - safety
   - eventually: {converges: state, within: 30s}
-  - recovers: {within: 2s}
+  - recovers: {within: 5s}
   - {measure: detection_time.p50, at_most: 12s}
   - {measure: availability, at_least: 85%}

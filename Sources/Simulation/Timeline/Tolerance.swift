@@ -9,6 +9,7 @@ package struct Tolerance: Hashable, Sendable {
     var rate = 0.0
     var capacity = 0.0
     var level = 0.0
+    var attemptsSinceOverflow: Int?
 
     init(rate: Double = 0, capacity: Double = 0) {
       self.rate = rate
@@ -39,7 +40,9 @@ package struct Tolerance: Hashable, Sendable {
     /// Returns whether the attempt is an error that does not fit.
     mutating func overflows(with attempt: Attempt) -> Bool {
       let sum = max(0, level + (attempt.hasFailed ? 1 : 0) - rate)
-      level = min(sum, capacity)
+      attemptsSinceOverflow = sum > capacity ? 0 : attemptsSinceOverflow.map { $0 + 1 }
+      // A bucket that stayed full after a clean window would blame the usual errors for a disruption that has ended.
+      level = attemptsSinceOverflow == Recovery.minAttempts ? 0 : min(sum, capacity)
       return sum > capacity
     }
   }

@@ -239,6 +239,15 @@ struct RecoveryTests {
     #expect(Recovery(attempts { $0 % 20 == 2 }, since: .zero, tolerating: tolerance).lastError != nil)
   }
 
+  @Test("After an outage and a clean window, the errors of the baseline are tolerated again")
+  func noiseAfterOutage() {
+    let noise = String(repeating: "x" + successes(99), count: 20)
+    let tolerance = Tolerance(baseline: timeline(noise))
+    let outage = String(repeating: "x", count: 20)
+    let recovery = Recovery(timeline(outage + successes(50) + noise), since: .zero, tolerating: tolerance)
+    #expect(recovery.window.count == 50 + noise.count)
+  }
+
   @Test("A baseline that starts late or dies tolerates nothing")
   func deadBaseline() { #expect(Tolerance(baseline: timeline("xxxx" + successes(20) + "xxxx")) == Tolerance()) }
 
