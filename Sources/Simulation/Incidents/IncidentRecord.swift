@@ -58,7 +58,8 @@ package struct IncidentRecord {
         }
       alert = GroupRecord.Notice(
         atNS: event.at.nanoseconds, node: summary.node, name: summary.cause, subject: summary.subject, reason: why)
-      summary.alerted = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
+      let delay = event.at == at ? "at once" : "after \(HumanFormat.duration((event.at - at).count))"
+      summary.alerted = "\(delay) because \(why)"
     // Observations are reported right after the diagnosis, and again before the incident ends.
     case .observed(let observations):
       if event.at == at {
