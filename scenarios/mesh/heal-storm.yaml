@@ -12,7 +12,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {interval: 3s, coordinators: [n1, n5, n9, n13, n17], storm: 10s}
+    healing: {interval: 3s, coordinators: [n1, n5, n9, n13, n17], storm: 15s}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}
