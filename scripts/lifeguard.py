@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs the Lifeguard experiment with the mesh and with Debian's hashicorp/memberlist, and compares their results.
 
-A false positive is a member declaring a healthy member dead. Exits with 1 if the two implementations disagree
-for plain SWIM. They are known to differ in the other cases; see docs/internals/testing.md.
+A false positive is a member declaring a healthy member dead. Those of slow and of healthy members are counted
+separately. Exits with 1 if a count for plain SWIM differs, other than the one that results/fidelity.md explains.
 Needs the Debian packages golang-go and golang-github-hashicorp-memberlist-dev.
 """
 
@@ -27,10 +27,15 @@ CASES = {
     "Lifeguard": (8, 6, False),
     "SWIM, with slow members that keep probing": (0, 1, True),
 }
-# The implementations agree if their totals differ by at most this factor, or by at most this count.
-FACTOR, SMALL_COUNT = 3, 10
-# Their shares of false positives at healthy members must also differ by at most this much.
-SHARE_TOLERANCE = 0.15
+# Two counts agree if they differ by at most this factor, or if both are at most this small.
+FACTOR, SMALL_COUNT = 1.5, 10
+# The counts that must agree, by case and accusers. When slow members block, memberlist's healthy members accept a
+# few of their claims, and the mesh's do not.
+GATES = {
+    ("SWIM", "slow"),
+    ("SWIM, with slow members that keep probing", "slow"),
+    ("SWIM, with slow members that keep probing", "healthy"),
+}
 
 
 def run(faultline, scenario, directory):
@@ -44,9 +49,10 @@ def run(faultline, scenario, directory):
 
 
 def of_mesh(faultline, scenario, directory):
-    """Returns the number of false positives, and how many of them healthy members raised."""
+    """Returns the numbers of false positives that slow and healthy members raised."""
     measures = run(faultline, scenario, directory)["measures"]
-    return [int(measures[name]["max"]) for name in ["false_deaths_of_healthy", "false_deaths_at_healthy"]]
+    total, healthy = (int(measures[name]["max"]) for name in ["false_deaths_of_healthy", "false_deaths_at_healthy"])
+    return {"slow": total - healthy, "healthy": healthy}
 
 
 def of_memberlist(faultline, scenario, directory):
@@ -72,14 +78,13 @@ def of_memberlist(faultline, scenario, directory):
     if not deaths:
         sys.exit("no member was declared dead, so the members have not formed a group")
     accusers = [int(accuser) for accuser, accused in deaths if int(accused) > SLOW_MEMBERS]
-    return len(accusers), sum(accuser > SLOW_MEMBERS for accuser in accusers)
+    healthy = sum(accuser > SLOW_MEMBERS for accuser in accusers)
+    return {"slow": len(accusers) - healthy, "healthy": healthy}
 
 
 def agree(first, second):
-    low, high = sorted([first[0], second[0]])
-    if high <= SMALL_COUNT:
-        return True
-    return high <= low * FACTOR and abs(first[1] / first[0] - second[1] / second[0]) <= SHARE_TOLERANCE
+    low, high = sorted([first, second])
+    return high <= max(SMALL_COUNT, low * FACTOR)
 
 
 def main():
@@ -87,8 +92,8 @@ def main():
     parser.add_argument("faultline", help="the executable")
     parser.add_argument("--members", type=int, default=128, help="the size of the group (default: 128)")
     options = parser.parse_args()
-    print("| case | mesh | at healthy members | memberlist | at healthy members | |\n|---|--:|--:|--:|--:|---|")
-    verdicts = []
+    print("| case | raised by | mesh | memberlist | |\n|---|---|--:|--:|---|")
+    agreements = set()
     for name, (local_health, suspicion_factor, keeps_probing) in CASES.items():
         scenario = YAML(typ="safe").load(ROOT / "scenarios/papers/lifeguard.yaml")
         scenario["cluster"]["nodes"] = options.members
@@ -102,12 +107,14 @@ def main():
             with tempfile.TemporaryDirectory() as directory:
                 os.chmod(directory, 0o755)
                 counts.append(measure(options.faultline, scenario, pathlib.Path(directory)))
-        is_same = agree(*counts)
-        if name.startswith("SWIM"):
-            verdicts.append(is_same)
-        cells = " | ".join(f"{count:,}" for pair in counts for count in pair)
-        print(f"| {name} | {cells} | {'agree' if is_same else '**differ**'} |", flush=True)
-    sys.exit(not all(verdicts))
+        for accusers in "slow", "healthy":
+            mesh, memberlist = (count[accusers] for count in counts)
+            verdict = "**differ**"
+            if agree(mesh, memberlist):
+                verdict = "agree"
+                agreements.add((name, accusers))
+            print(f"| {name} | {accusers} | {mesh:,} | {memberlist:,} | {verdict} |", flush=True)
+    sys.exit(not agreements.issuperset(GATES))
 
 
 if __name__ == "__main__":
