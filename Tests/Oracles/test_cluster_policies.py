@@ -55,7 +55,8 @@ def test_the_documented_request_has_the_real_fields(scenario):
     for key in "observation", "members", shown["subject"], "sensors":
         assert key == "n3" or real.keys() == shown.keys()
         real, shown = real[key], shown[key]
-    assert real.keys() == shown.keys()
+    # The page leaves out most sensors.
+    assert shown.items() <= real.items()
 
 
 @pytest.mark.parametrize(

@@ -77,11 +77,12 @@ def test_the_default_policy_does_no_harm_where_a_naive_policy_does(tmp_path):
         assert utility[NAIVE][scenario] < utility["none"][scenario] - 20
 
 
-def test_following_the_playbook_earns_no_points_in_a_cluster(tmp_path):
+def test_the_default_policy_is_the_reference_in_a_cluster(tmp_path):
     done = faultline("score", "--system", "cluster", "--seeds", "1..1", "--out", tmp_path)
     assert done.returncode == 0, done.stderr
     runs = pandas.read_csv(tmp_path / "runs.csv")
-    assert (runs["utility"] <= runs["utility_at_0"]).all()
+    reference = runs[runs["policy"] == "guarded"].set_index("scenario")["utility"]
+    assert (runs["utility_at_0"] == runs["scenario"].map(reference)).all()
     utility = runs.groupby("policy")["utility"].mean()
     assert utility["guarded"] > utility["none"] + 10
 
