@@ -67,7 +67,7 @@ struct SuiteTests {
       ("import pytest\ndef test_a(): pass\ndef test_b(): pytest.exit('done', 0)", 1, "test_b: during this test"),
       ("import time\ndef test_a(): time.sleep(1e6)", 1, "hung for 30 min"),
       ("import pytest\ndef test_a(): pytest.skip()", 2, "1 skipped"),
-      ("import missing", 1, "No module named 'missing'"), ("", 2, "no test was selected"),
+      ("import missing", 2, "No module named 'missing'"), ("", 2, "no test was selected"),
       ("import pytest\npytest.importorskip('missing')", 2, "could not import"),
     ] as [(String, Int32, String)])
   func noEvidence(tests: String, status: Int32, message: String) throws {
