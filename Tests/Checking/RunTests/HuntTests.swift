@@ -130,7 +130,8 @@ struct HuntShareTests {
 
   /// Decodes run feedback from the JSON format that a hunt stores.
   private func feedback(kinds: [String] = [], _ fields: String = #""sites": []"#) throws -> RunFeedback {
-    let known = #""point": 0, "cost": 1000, "behaviors": [], "electionTimes": [], "valueNames": [], "writtenFiles": {}"#
+    let known =
+      #""point": 0, "cost": 1000, "behaviors": [], "electionTimes": [], "valueNames": [], "writtenFiles": {}"#
     let text = #"{\#(known), "kinds": \#(kinds), \#(fields)}"#
     return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
