@@ -91,6 +91,27 @@ struct ShrinkTests {
     #expect(shrinker.scenario.workload?.finalReads == .zero + .milliseconds(27_100))
   }
 
+  @Test("The long schedule of a finding is shrunk by halves", .slow)
+  func halves() throws {
+    let pauses = (1...31).map { "{at: \(2_000 + $0 * 20)ms, for: 1ms, pause: n1}" }.joined(separator: ", ")
+    let text = """
+      faultline: 1
+      name: long
+      duration: 8s
+      cluster: {nodes: 3, raft: {election_timeout: 1200ms..1500ms}}
+      workload: {clients: 1, rate: 5/s}
+      faults: [\(pauses), {at: 3s, for: 3s, partition: {groups: [[n1], [n2], [n3]]}}]
+      expect: [{recovers: {within: 1ms}}]
+      """
+    var faultCounts: [Int] = []
+    var control = Shrinker.Control(jobs: 1) { faultCounts.count < 2 }
+    control.onProgress = { if $0.stage == "halves" { faultCounts.append($0.size.faults) } }
+    let shrinker = Shrinker(try scenario(text), seed: 1, control)
+    var stopped = try #require(shrinker)
+    _ = stopped.shrinkRobustly(roles: [], latestEnd: .zero + .seconds(8)) { _ in false }
+    #expect(faultCounts == [16, 8])
+  }
+
   @Test("A fault targets the same hosts after an earlier fault is removed")
   func sameHosts() throws {
     let faults = (1...8).map { "{at: \($0)s, for: 10ms, pause: random}" }.joined(separator: ", ")

@@ -236,6 +236,7 @@ struct HuntTests {
       let path = [Tool.leaderCrash]
       let first = try hunt(path, "--runs", "2", "--out", "h", in: directory)
       #expect(first.status == 2 && first.output.contains("4 of its 5 runs are missing"), "\(first.text)")
+      #expect(first.errors.contains(/The survey needs 5\sruns, or roughly \d/), "\(first.text)")
       #expect(try hunt(path, "--runs", "8", "--out", "h", in: directory).status == 0)
       _ = try hunt(path, "--runs", "1", "--shard", "1/2", "--out", "p1", in: directory)
       #expect(try hunt(path, "--stages", "survey", "--shard", "2/2", "--out", "p2", in: directory).status == 0)

@@ -48,6 +48,14 @@ struct ServiceRequestTests {
     #expect(received == ["got POST /orders order 0 a0", "got GET /  a1", "got POST /orders order 2 a2"])
   }
 
+  @Test("The survey reloads a dependency, and leaves the workload's own connections alone")
+  func surveyRows() throws {
+    let result = try workspace.faultline("hunt", "run.yaml", "--runs", "0", "--junit", "rows.xml")
+    let rows = try String(contentsOfFile: "\(workspace.directory)/rows.xml", encoding: .utf8)
+    #expect(rows.contains("api → bank:80: reload"), "\(result.text)\(rows)")
+    #expect(!rows.contains("clients →"), "\(rows)")
+  }
+
   @Test("A request that was never sent has not been tested")
   func unsentRequest() throws {
     let requests = (1...20).map { "'GET http://api/\($0)'" }.joined(separator: ", ")
