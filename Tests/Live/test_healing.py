@@ -55,11 +55,15 @@ def test_a_dead_voter_is_replaced_within_its_zone(make):
 
 
 def test_a_voter_that_an_operator_removed_is_not_the_first_choice(make):
-    # The leader must connect to n4 within one cycle, or n2 is the only spare that it knows.
-    cluster = make(spares=1, tls=True, raft=healing(interval="2s"))
-    start_with_spares(cluster, 4)
-    assert cluster.kv("members", "--remove", "n2").returncode == 0
-    await_voters(cluster, "n1", "n3", "n4")
+    cluster = make(spares=2, tls=True, raft=healing())
+    start_with_spares(cluster, 4, 5)
+    # A loop's first cycle has a random delay. After a repair, the leader's loop has seen all voters and spares.
+    cluster.stop(3)
+    leader = cluster.leader()
+    await_log(cluster, "event=incident_closed .* cause=member_down subject=n3", leader)
+    follower = "n1" if leader == 2 else "n2"
+    assert cluster.kv("members", "--remove", follower).returncode == 0
+    await_voters(cluster, f"n{leader}", "n4", "n5")
 
 
 def test_a_restart_is_done_only_when_a_new_process_reports(make, tmp_path):
