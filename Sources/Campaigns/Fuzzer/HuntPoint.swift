@@ -173,10 +173,7 @@ package struct HuntPoint: Sendable {
 
   /// Returns the enabled kind that generates such faults; nil for custom actions and for kinds that are disabled.
   func kind(of fault: ScheduledFault) -> HuntKind? {
-    let disk = (fault.action.fault as? DiskFault)?.change
-    let isDiskError = disk?.failure != nil || disk?.isFull != nil
-    let name = isDiskError ? CallError.key : fault.action.fault is Load ? Slow.key : fault.action.kind
-    return action(of: fault) == nil ? kinds.first { $0.name == name } : nil
+    action(of: fault) == nil ? kinds.first { $0.name == fault.action.kindInHunts } : nil
   }
 
   func action(of fault: ScheduledFault) -> PlannedFault.Branch? { action(matching: fault.action) }
@@ -337,5 +334,17 @@ package struct HuntPoint: Sendable {
   private static func canShowLeaks(_ faults: [ScheduledFault]) -> Bool {
     faults.count >= LeakReport.minFaults && faults.allSatisfy { $0.action == faults[0].action && $0.trigger == nil }
       && faults[0].action.sides.allSatisfy { $0.count == 1 }
+  }
+}
+
+extension FaultAction {
+  /// The name of the kind that generates such faults, as in `hunt.with`. It is `kind`, except that failing and full
+  /// disks belong to `io_error`, and load belongs to `slow`.
+  var kindInHunts: String {
+    switch fault {
+    case let disk as DiskFault where disk.change.failure != nil || disk.change.isFull != nil: CallError.key
+    case is Load: Slow.key
+    default: kind
+    }
   }
 }

@@ -80,7 +80,7 @@ package struct TrialRecord: Codable, Sendable {
       guard let occurrence = record.occurrences.first, let action = planned.actions.first else { continue }
       if action.stopsProcesses { restarts += occurrence.hosts.count }
       count(
-        action.kind, on: Self.target(of: action, nodes: result.scenario.cluster.nodes.count),
+        action.kindInHunts, on: Self.target(of: action, nodes: result.scenario.cluster.nodes.count),
         hadEffect: record.hadFullEffect)
     }
   }

@@ -117,6 +117,13 @@ struct HuntTests {
     #expect(result.status == 0 && result.errors.contains("change the workload") == isChanged, "\(result.text)")
   }
 
+  @Test("Failed syncs in a simulated program count as the requested I/O errors")
+  func simulatedIOErrors() throws {
+    let options = ["--set", "hunt={with: [io_error]}", "--set", "expect=[safety]", "--runs", "20"]
+    let result = try Tool.within { try hunt([Tool.leaderCrash] + options, in: $0) }
+    #expect(result.status == 0 && !result.output.contains("io_error"), "\(result.text)")
+  }
+
   @Test("A finding that has not been shrunk lists only its last faults")
   func manyFaults() throws {
     let options = ["--set", "hunt={without: [power]}", "--stages", "random", "--runs", "2", "--shrink", "1ms"]
