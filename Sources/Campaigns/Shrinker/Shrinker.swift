@@ -178,7 +178,7 @@ package struct Shrinker {
   /// Minimizes a long list of faults using only the original seed, if a sample of other seeds does not reproduce
   /// the failure. For such a rare failure, trying extra seeds would only multiply the number of runs per candidate.
   mutating func minimizeFaultsIfRare() {
-    guard best.scenario.faults.count > 8 else { return }
+    guard best.scenario.faults.count > Self.maxShortSchedule else { return }
     let own = best
     defer { triesOtherSeeds = true }
     triesOtherSeeds = acceptFirst(reseeded(own.scenario, 32), "other seeds") != nil

@@ -19,12 +19,12 @@ enum ReleaseHint {
     #endif
   }
 
-  /// The gains are those in results/performance.md.
+  /// The figures are those in results/performance.md.
   private static var text: String {
     let advice = Invocation.launcher == nil ? "Build with `-c release`" : "Add --release to the command"
     return """
       hint: a release build is about 2 times as fast for real servers, 3 times for Raft, and 20 times for meshes. \
-      \(advice); the build takes about 22 CPU minutes, once.
+      \(advice); the build takes about 13 CPU minutes, once.
       """
   }
 }
