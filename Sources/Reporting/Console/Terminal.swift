@@ -16,7 +16,7 @@ package enum Terminal {
     return (style, environment["COLUMNS"].flatMap { Int($0) }.flatMap { $0 >= 40 ? $0 : nil } ?? 100)
   }
 
-  package static func print(_ text: String) throws { try print(styled: text.sanitized) }
+  package static func print(_ text: String) throws { try print(styled: plain(text)) }
 
   /// Prints text that may contain ANSI escape codes. The caller must sanitize any untrusted parts, as
   /// `TerminalText` does.
@@ -38,13 +38,16 @@ package enum Terminal {
     }
   }
 
-  package static func log(_ text: String) { log(styled: text.sanitized) }
+  package static func log(_ text: String) { log(styled: plain(text)) }
 
   /// Writes text that may contain ANSI escape codes to standard error. The caller must sanitize any untrusted
   /// parts.
   package static func log(styled text: String) {
     try? FileHandle.standardError.write(contentsOf: Data(WorkflowCommands.escaped(inText: text).utf8))
   }
+
+  /// No-break spaces only serve the wrapping of lines. In the output, they would make `grep "8 runs"` miss.
+  private static func plain(_ text: String) -> String { text.sanitized.replacing("\u{A0}", with: " ") }
 
   private static let printedWarnings = Mutex<Set<String>>([])
 

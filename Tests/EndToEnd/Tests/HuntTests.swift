@@ -124,6 +124,12 @@ struct HuntTests {
     #expect(result.status == 0 && !result.output.contains("io_error"), "\(result.text)")
   }
 
+  @Test("The output has ordinary spaces between numbers and their units, so that a search finds them")
+  func ordinarySpaces() throws {
+    let result = try Tool.within { try hunt([Tool.leaderCrash], "--runs", "2", in: $0) }
+    #expect(result.output.contains("2 runs") && !result.text.contains("\u{A0}"), "\(result.text)")
+  }
+
   @Test("A finding that has not been shrunk lists only its last faults")
   func manyFaults() throws {
     let options = ["--set", "hunt={without: [power]}", "--stages", "random", "--runs", "2", "--shrink", "1ms"]

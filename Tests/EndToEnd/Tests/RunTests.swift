@@ -117,7 +117,7 @@ struct RunTests {
       "operations",
       "expectations", "violations", "faults", "measures", "replay",
     ] { #expect(objects[0][key] != nil, "\(key)") }
-    #expect(result.errors.contains("6 runs") || result.errors.contains("6\u{A0}runs"))
+    #expect(result.errors.contains("6 runs"))
   }
 
   @Test("Output that is not a terminal has no color codes, and `--quiet` prints nothing")

@@ -115,8 +115,7 @@ struct SlurmTests {
       let hunt = ["hunt", Tool.leaderCrash, "--runs", "8", "--seed", "5", "--out"]
       let result = try slurm.run(hunt + ["\(directory)/a", "--shards", "3"])
       #expect(result.status == 0 && !result.errors.contains("warning"), "\(result.text)")
-      #expect(result.output.contains("8\u{A0}runs: 8\u{A0}passed"), "\(result.output)")
-      #expect(result.output.contains("5 of 5\u{A0}rows passed"), "\(result.output)")
+      #expect(result.output.contains("8 runs: 8 passed") && result.output.contains("5 of 5 rows passed"))
       try slurm.lose(2, times: 1)
       #expect(try slurm.run(hunt + ["\(directory)/c", "--shards", "3"]).output == result.output)
       try slurm.lose(2, times: 2)
