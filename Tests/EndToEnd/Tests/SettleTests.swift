@@ -255,8 +255,8 @@ struct SettleTests {
   @Test(
     "`eventually` retries its command after the heal", .slow,
     arguments: [
-      ("redis-cli -e ping", "1m", Int32(0)), ("redis-cli -e ping", "5s", 1), ("sleep 99", "5s", 1),
-      ("no-such-program", "5s", 2),
+      ("redis-cli -e ping", "1m", Int32(0)), ("redis-cli -e ping", "5s", 1),
+      ("redis-cli -e ping || sleep 99", "5s", 1), ("sleep 99", "5s", 2), ("no-such-program", "5s", 2),
     ])
   func eventually(command: String, within: String, status: Int32) throws {
     let workspace = try Workspace(Self.cluster(onRestart: "sleep 30"), Self.crash)
@@ -285,9 +285,10 @@ struct SettleTests {
     let workspace = try Workspace(
       "nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}, health: {command: 'true'}}"
     )
-    expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3"), exits: 2, saying: "no failover was tested")
-    expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--no-report"), exits: 2)
-    expect(try workspace.faultline("hunt", "run.yaml", "--runs", "3", "--set", "settle.skip=failover"), exits: 0)
+    let survey = "--stages=survey"
+    expect(try workspace.faultline("hunt", "run.yaml", survey), exits: 2, saying: "no failover was tested")
+    expect(try workspace.faultline("hunt", "run.yaml", survey, "--no-report"), exits: 2)
+    expect(try workspace.faultline("hunt", "run.yaml", survey, "--set", "settle.skip=failover"), exits: 0)
   }
 
   @Test(
