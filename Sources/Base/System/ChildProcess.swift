@@ -1,5 +1,4 @@
 import Foundation
-import Synchronization
 
 /// A child process with line-based input and output. It runs in its own process group, so that it can be terminated
 /// together with its descendants.

@@ -4,7 +4,6 @@ import FaultlineConsole
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineStore
-import FaultlineSystem
 import FaultlineText
 import Foundation
 

@@ -1,5 +1,4 @@
 import FaultlineEngine
-import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRuntime

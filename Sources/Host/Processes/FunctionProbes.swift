@@ -1,7 +1,6 @@
 import CFaultlineTracer
 import FaultlineScenarios
 import Foundation
-import Synchronization
 
 /// Provides coverage probes for functions that no earlier run called. Shared by all machines of a run.
 package final class FunctionProbes {

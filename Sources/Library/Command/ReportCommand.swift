@@ -10,7 +10,6 @@ import FaultlineRecordings
 import FaultlineRun
 import FaultlineScenarios
 import FaultlineStore
-import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
 import Foundation

@@ -5,7 +5,6 @@ import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineSockets
 import FaultlineSystem
-import FaultlineWorkloads
 
 extension Format<String> {
   static let directory = Format(

@@ -2,7 +2,6 @@ import FaultlineConfiguration
 import FaultlineNode
 import FaultlineRuntime
 import FaultlineSockets
-import FaultlineSystem
 
 /// What one server reports about its cluster.
 package struct MembershipReading {

@@ -1,4 +1,3 @@
-import FaultlineNode
 import FaultlinePrimitives
 
 /// What the faults did to hosts and links over time. Unlike the fault records, it shows which host a rolling restart
