@@ -223,7 +223,7 @@ let reporting: [Target] = [
   cTarget("Reporting/CPage"),
   target("Reporting/HTML", "Text CPage", exclude: ["Page"]),
   target("Reporting/Statistics", "Outcomes"),
-  target("Reporting/Observability", "Run Text Statistics Artifacts"),
+  target("Reporting/Observability", "Run Text Statistics Artifacts Console"),
   target("Reporting/Artifacts", "Run Text HTML"),
   target("Reporting/Console", "Run Text"),
 ]

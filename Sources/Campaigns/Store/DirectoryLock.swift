@@ -1,4 +1,3 @@
-import FaultlineSystem
 import Foundation
 
 /// An exclusive `flock` that lets only one command write to a directory. The kernel releases it when the process

@@ -1,5 +1,4 @@
 import FaultlineSQL
-import FaultlineSystem
 import Foundation
 
 extension ResultSet {

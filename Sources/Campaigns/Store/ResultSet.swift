@@ -383,8 +383,7 @@ struct SeedRanges: Hashable {
 extension ResultSet {
   static func key(_ scenario: String) -> String { "seeds of \(scenario)" }
 
-  /// Returns the seeds that were requested for a scenario. Falls back to `set.seeds` if no seed list is stored, as
-  /// in older result sets.
+  /// Returns the seeds that were requested for a scenario. A list is stored once there is a second request.
   static func seeds(of set: PlannedSet, _ database: Database) throws -> SeedRanges {
     let text = try database.first(String.self, "SELECT value FROM info WHERE name = ?", [key(set.scenario)])
     guard let text else { return SeedRanges(set.seeds) }

@@ -7,7 +7,6 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineSystem
 import FaultlineText
 import FaultlineTriage
 

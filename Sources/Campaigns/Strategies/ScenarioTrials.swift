@@ -10,7 +10,6 @@ import FaultlineScenarios
 import FaultlineShrinker
 import FaultlineStore
 import FaultlineSystem
-import FaultlineText
 import FaultlineTriage
 import Foundation
 

@@ -2,7 +2,6 @@ import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRuntime
-import FaultlineScenarios
 
 /// The role of a host that uses the system under test. There are three kinds: built-in clients and programs that speak
 /// the line protocol, both driven by `WorkloadClient`, and tests. The others are adapters.

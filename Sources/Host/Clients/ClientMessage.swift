@@ -1,6 +1,5 @@
 import FaultlineHistories
 import FaultlineNode
-import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineWorkloads

@@ -1,10 +1,8 @@
 import FaultlineConfiguration
 import FaultlineEngine
 import FaultlineNode
-import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRuntime
-import FaultlineScenarios
 import FaultlineSystem
 import FaultlineTestControl
 import FaultlineWorkloads

@@ -1,12 +1,9 @@
-import FaultlineHistories
 import FaultlineNode
 import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineScenarios
-import FaultlineSystem
-import FaultlineWorkloads
 
 /// A client backed by a program that chooses its own operations, and writes a `ClientMessage` before and after each.
 ///

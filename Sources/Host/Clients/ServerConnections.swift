@@ -1,4 +1,3 @@
-import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRuntime

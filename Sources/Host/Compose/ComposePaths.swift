@@ -1,5 +1,4 @@
 import FaultlineConfiguration
-import FaultlineScenarioLanguage
 import FaultlineSystem
 
 /// Resolves the relative paths in Compose files. They start at the directory of the file's project, which is not

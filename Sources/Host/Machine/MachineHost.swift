@@ -5,7 +5,6 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineStorage
-import FaultlineSystem
 
 /// Steps one host for the simulation: it starts and ends the host's incarnations, runs its processes, and turns what
 /// they did into effects. Only the simulation thread accesses it.

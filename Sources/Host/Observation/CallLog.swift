@@ -1,4 +1,3 @@
-import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRuntime
 import FaultlineScenarios

@@ -1,5 +1,4 @@
 import CFaultlineTracer
-import FaultlinePrimitives
 import Foundation
 
 /// A process whose threads are all stopped. Valid until its machine runs again.

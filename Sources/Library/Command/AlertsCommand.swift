@@ -78,7 +78,7 @@ struct AlertsCommand: AsyncParsableCommand {
       scenarios[index / runsPerFile].runs.append(run)
       return true
     }
-    guard stop == .complete else { throw ExitCode.interrupted }
+    guard stop == .complete else { throw ExitStatus.interrupted }
     display.clear()
     let report = AlertReport(scenarios, engine.rules)
     if format == .json {

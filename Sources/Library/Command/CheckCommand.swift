@@ -5,7 +5,6 @@ import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking
 import FaultlineNode
-import FaultlineSystem
 import FaultlineText
 import FaultlineWorkloads
 
@@ -85,13 +84,13 @@ struct CheckCommand: ParsableCommand {
 
   func run() throws {
     if let report { try OutputFile.prepare(report) }
-    var codes = Set<ExitCode>()
+    var codes = Set<ExitStatus>()
     var results = [(path: String, result: HistoryCheck.Result)]()
     for path in histories {
       do {
         for result in try check(path) {
           try printResult(result, for: path)
-          codes.insert(ExitCode(result.finding.outcome.verdict.exitCode))
+          codes.insert(ExitStatus(result.finding.outcome.verdict.exitCode))
           results.append((path, result))
         }
       } catch let error as HistoryError {
@@ -104,7 +103,7 @@ struct CheckCommand: ParsableCommand {
     }
     if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "report") }
     // Exit codes in order of precedence.
-    for code in [.inputOutput, .badInput, ExitCode(1), ExitCode(2)] where codes.contains(code) { throw code }
+    for code in [.inputOutput, .badInput, ExitStatus(1), ExitStatus(2)] where codes.contains(code) { throw code }
   }
 
   private func check(_ path: String) throws -> [HistoryCheck.Result] {

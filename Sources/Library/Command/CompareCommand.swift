@@ -155,7 +155,6 @@ struct BaselineComparison: ParsableArguments {
   }
 
   private static let defaultMeasures = MeasureNames(argument: "availability")!
-  private static let defaultTimeout = TimeSpan(argument: "60s")!
 
   @Option(
     help: ArgumentHelp(
@@ -176,7 +175,7 @@ struct BaselineComparison: ParsableArguments {
   @OptionGroup var settings: Settings
 
   @Option(help: ArgumentHelp("Wall-clock timeout for each run.", valueName: "duration"))
-  var timeout = Self.defaultTimeout
+  var timeout = SweepCommand.defaultTimeout
 
   @Option(help: "Number of worker processes; by default one for each core.")
   var jobs: Int?
@@ -184,7 +183,7 @@ struct BaselineComparison: ParsableArguments {
   var given: GivenOptions {
     [
       "--seeds": seeds != nil, "--out": out != nil, "--measures": measures.names != Self.defaultMeasures.names,
-      "--set": !settings.texts.isEmpty, "--timeout": timeout != Self.defaultTimeout, "--jobs": jobs != nil,
+      "--set": !settings.texts.isEmpty, "--timeout": timeout != SweepCommand.defaultTimeout, "--jobs": jobs != nil,
     ]
   }
 
@@ -215,8 +214,8 @@ struct BaselineComparison: ParsableArguments {
     } else if !isQuiet {
       try Terminal.print(table.page(in: nil))
     }
-    for results in [baseline, unchanged] where try results.summary().exitCode == ExitCode.internalError.rawValue {
-      throw ExitCode.internalError
+    for results in [baseline, unchanged] where try results.summary().exitCode == ExitStatus.internalError.rawValue {
+      throw ExitStatus.internalError
     }
   }
 
@@ -235,7 +234,7 @@ struct BaselineComparison: ParsableArguments {
       options.isQuiet = isQuiet
       options.reports = report.map { [$0] } ?? []
       let end = try Sweep(grid, options).run()
-      if end.stop == .interrupted { throw ExitCode.interrupted }
+      if end.stop == .interrupted { throw ExitStatus.interrupted }
       return end.results
     }
     return try (results(of: baseline, in: "without"), results(of: unchanged, in: "with"))

@@ -23,7 +23,7 @@ struct DoctorCommand: ParsableCommand {
       let details = problem.map { ": \($0).\n    \(fix)" } ?? ""
       try Terminal.print("\(problem == nil ? "✓" : "✗") \(name), for \(use)\(details)\n")
     }
-    if checks.contains(where: { $0.problem != nil }) { throw ExitCode.missingTool }
+    if checks.contains(where: { $0.problem != nil }) { throw ExitStatus.missingTool }
   }
 
   private static var system: [Check] {

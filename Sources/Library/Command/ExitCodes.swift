@@ -1,7 +1,6 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineExecutor
-import FaultlineObservability
 import FaultlineRecordings
 import FaultlineStore
 
@@ -10,16 +9,6 @@ extension ResultError: ErrorWithExitCode {
     switch self {
     case .bad: .badInput
     case .inputOutput: .inputOutput
-    }
-  }
-}
-
-extension ObservabilityError: ErrorWithExitCode {
-  package var code: ExitStatus {
-    switch self {
-    case .badInput: .badInput
-    case .inputOutput: .inputOutput
-    case .missingTool: .missingTool
     }
   }
 }

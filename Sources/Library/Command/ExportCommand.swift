@@ -108,7 +108,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
     Interruption.listen()
     let run = Run(original.scenario.withoutChecks, seed: original.seed, telemetry: telemetry)
     let result = try run.perform { _ in !Interruption.isRequested }
-    guard !Interruption.isRequested else { throw ExitCode.interrupted }
+    guard !Interruption.isRequested else { throw ExitStatus.interrupted }
     try OutputFile.write(result.capture, to: file)
     if !quiet { try Terminal.print("Wrote \(file). Read it with: tshark -r \(file)\n") }
   }

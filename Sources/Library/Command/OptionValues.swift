@@ -1,6 +1,5 @@
 import ArgumentParser
 import FaultlineOutcomes
-import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 

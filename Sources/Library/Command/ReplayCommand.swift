@@ -67,9 +67,9 @@ struct ReplayCommand: AsyncParsableCommand {
       log: log)
     if let result { _ = verifier?.ends(result) }
     // An interruption changes what real processes do.
-    if Interruption.isRequested { throw ExitCode.interrupted }
+    if Interruption.isRequested { throw ExitStatus.interrupted }
     if let drift = verifier?.drift { throw Self.error(drift, directory) }
-    guard let result else { throw ExitCode.interrupted }
+    guard let result else { throw ExitStatus.interrupted }
     try finish(result.diagnosed(), directory, start.elapsed)
   }
 

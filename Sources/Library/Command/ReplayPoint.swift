@@ -41,7 +41,7 @@ struct ReplayPoint: ParsableArguments {
     }
     Interruption.listen()
     try run.halt(at: moment, while: { !Interruption.isRequested }, prepare: { prepare($0, host) }) { halt in
-      guard !Interruption.isRequested else { throw ExitCode.interrupted }
+      guard !Interruption.isRequested else { throw ExitStatus.interrupted }
       if at != nil, case .time(let time) = moment, halt.now() < time {
         Terminal.log("The run ended earlier, at \(HumanFormat.moment(halt.now().nanoseconds)).\n")
       }

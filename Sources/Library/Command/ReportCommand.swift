@@ -70,7 +70,7 @@ struct ReportCommand: ParsableCommand {
     let record = try record()
     if Interruption.isRequested {
       Terminal.log("Interrupted; nothing was written.\n")
-      throw ExitCode.interrupted
+      throw ExitStatus.interrupted
     }
     let bytes: [UInt8]
     if text {

@@ -147,7 +147,7 @@ package struct RunCommand: AsyncParsableCommand {
     printer.announce()
     let results = try runner.run(show: printer.show)
     try printer.finish(results, wasRepeated: twice)
-    guard results.stop != .interrupted else { throw ExitCode.interrupted }
+    guard results.stop != .interrupted else { throw ExitStatus.interrupted }
     if results.verdict != .pass { throw ExitCode(results.verdict.exitCode) }
   }
 

@@ -52,7 +52,7 @@ struct ShellCommand: ParsableCommand {
         session.write(Self.nextLine())
         halt.wake(host)
       }
-      guard !Interruption.isRequested else { throw ExitCode.interrupted }
+      guard !Interruption.isRequested else { throw ExitStatus.interrupted }
       guard halt.step() else { return (2, "the command is blocked forever") }
     }
   }

@@ -66,7 +66,7 @@ struct ShrinkCommand: ParsableCommand {
     control.usesProcesses = true
     control.onProgress = { line.show("\(describe($0.size)) after \($0.runs) runs; trying \($0.stage)") }
     guard var shrinker = Shrinker(scenario, seed: seed, control) else {
-      if Interruption.isRequested { throw ExitCode.interrupted }
+      if Interruption.isRequested { throw ExitStatus.interrupted }
       throw CommandError(
         ExitStatus(.inconclusive),
         "\(scenario.name), seed \(seed): the run does not fail; only a failing run can be shrunk")

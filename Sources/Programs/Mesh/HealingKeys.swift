@@ -4,7 +4,6 @@ import FaultlineEngine
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaft
-import FaultlineRaftHosting
 
 extension MeshSettings {
   /// Returns the format of the `healing` key: `off`, `on`, or a map of settings.

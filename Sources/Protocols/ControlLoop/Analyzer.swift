@@ -135,11 +135,6 @@ struct Recovery: Hashable, Sendable {
   }
 }
 
-extension Instant? {
-  /// Encodes the time relative to `now` as an integer for use in a state digest.
-  func folded(at now: Instant) -> UInt64 { map { ($0 - now).folded } ?? UInt64(bitPattern: .min) }
-}
-
 // MARK: - Causes
 
 extension Analyzer {

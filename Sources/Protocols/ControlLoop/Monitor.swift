@@ -47,7 +47,3 @@ public struct Monitor: Hashable, Sendable {
     readings.indices.partitioningIndex { readings[$0].series >= series }
   }
 }
-
-extension Nanoseconds {
-  var folded: UInt64 { UInt64(bitPattern: count) }
-}

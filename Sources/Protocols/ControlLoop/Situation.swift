@@ -1,5 +1,3 @@
-import FaultlinePrimitives
-
 /// The input of a policy: a node's configuration and its measurements from the last cycle. Contains only
 /// information that is available locally on the node.
 public struct Situation: Hashable, Sendable {

@@ -1,4 +1,3 @@
-import FaultlinePrimitives
 import Foundation
 
 /// A line chart with confidence bands that can go into a paper. It needs no style sheet, and is readable in grayscale.

@@ -1,4 +1,3 @@
-import FaultlinePrimitives
 import FaultlineText
 
 /// The HTML report of `hunt` or `crashes`: the findings, and what the runs have tested.

@@ -1,5 +1,4 @@
 import FaultlineOutcomes
-import FaultlinePrimitives
 import FaultlineText
 
 /// The incidents of a run as bars in rows below the timeline's lanes. Shared by the static and interactive renderings.

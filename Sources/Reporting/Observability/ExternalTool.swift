@@ -1,19 +1,7 @@
+import FaultlineConsole
 import FaultlineRun
 import FaultlineSystem
 import Foundation
-
-/// An error from a telemetry export or an alert evaluation.
-package enum ObservabilityError: Error, CustomStringConvertible {
-  case badInput(String)
-  case missingTool(String)
-  case inputOutput(String)
-
-  package var description: String {
-    switch self {
-    case .badInput(let text), .missingTool(let text), .inputOutput(let text): text
-    }
-  }
-}
 
 /// An external executable found on the PATH.
 struct ExternalTool: Sendable {
@@ -26,7 +14,7 @@ struct ExternalTool: Sendable {
   init(_ name: String, installHint: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
     let paths = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
     guard let path = paths.first(where: FileManager.default.isExecutableFile) else {
-      throw ObservabilityError.missingTool("\(name) is not on the PATH; \(installHint)")
+      throw CommandError(.missingTool, "\(name) is not on the PATH; \(installHint)")
     }
     self.path = path
     self.isInterrupted = isInterrupted
@@ -47,14 +35,14 @@ struct ExternalTool: Sendable {
         at: directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
       for (name, bytes) in files { try Data(bytes).write(to: directory.appendingPathComponent(name)) }
     } catch {
-      throw ObservabilityError.inputOutput("\(directory.path): cannot write temporary files")
+      throw CommandError(.inputOutput, "\(directory.path): cannot write temporary files")
     }
     let child: ChildProcess
     do {
       child = try ChildProcess(
         [path] + arguments(directory.path), errors: .output, environment: ["TMPDIR": directory.path])
     } catch {
-      throw ObservabilityError.missingTool("\(error)")
+      throw CommandError(.missingTool, "\(error)")
     }
     let output = child.rest(isInterrupted: isInterrupted)
     guard !isInterrupted() else {

@@ -1,3 +1,4 @@
+import FaultlineConsole
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineTelemetry
@@ -66,8 +67,8 @@ package struct StoredTraces {
     let (path, bytes) = try StoredRun.file(OTLPTrace.name, of: directory)
     for (number, bytes) in bytes.split(separator: UInt8(ascii: "\n")).enumerated() {
       guard let line = try? JSONDecoder().decode(Line.self, from: Data(bytes)) else {
-        throw ObservabilityError.badInput(
-          "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
+        throw CommandError(
+          .badInput, "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
       }
       for each in line.resourceSpans {
         for var span in each.scopeSpans.flatMap(\.spans) {

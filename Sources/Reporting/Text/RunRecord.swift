@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlineHistories
-import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import Foundation

@@ -1,5 +1,3 @@
-import FaultlinePrimitives
-
 /// A growable UTF-8 buffer for writing a run's files. Avoids creating a `String` per field, which would dominate
 /// the cost of serialization.
 package struct TextBytes: Sendable {

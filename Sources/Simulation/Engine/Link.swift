@@ -1,4 +1,3 @@
-import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRPC
 

@@ -1,4 +1,3 @@
-import FaultlineConfiguration
 import FaultlinePrimitives
 import FaultlineRPC
 

@@ -50,8 +50,7 @@ extension RunSummary: Codable {
     try json.encodeIfPresent(artifacts, forKey: .artifacts)
   }
 
-  /// Decodes a summary. Ignores fields added by later versions, and uses defaults for fields that earlier versions
-  /// omit.
+  /// Decodes a summary. Unknown fields are ignored, and most others are optional.
   package init(from decoder: any Decoder) throws {
     let json = try decoder.container(keyedBy: CodingKeys.self)
     func read<Value: Decodable>(_ key: CodingKeys, into value: inout Value) throws {

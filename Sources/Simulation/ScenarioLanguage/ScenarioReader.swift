@@ -1,6 +1,5 @@
 import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineStorage

@@ -1,5 +1,4 @@
 import FaultlineConfiguration
-import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarios
 

@@ -1,4 +1,3 @@
-import FaultlineEngine
 import FaultlinePrimitives
 
 /// Tracks the propagation of one item, such as a change or a rumor, through a cluster.

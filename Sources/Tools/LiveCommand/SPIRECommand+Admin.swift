@@ -49,7 +49,7 @@ extension ServerCommand {
     let values = results.compactMap { try? $0.get() }
     try list(values)
     for case .failure(let error) in results { Terminal.logError("\(error)") }
-    if values.count < results.count { throw ExitCode.badInput }
+    if values.count < results.count { throw ExitStatus.badInput }
   }
 }
 

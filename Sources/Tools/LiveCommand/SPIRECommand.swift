@@ -172,7 +172,7 @@ struct SPIRECommand: ParsableCommand {
     func run(_ client: SPIREClient) async throws {
       let results = await client.health()
       for (server, problem) in results { try Terminal.print((problem?.message ?? "\(server): serving") + "\n") }
-      if results.contains(where: { $0.problem != nil }) { throw ExitCode.missingTool }
+      if results.contains(where: { $0.problem != nil }) { throw ExitStatus.missingTool }
     }
   }
 }

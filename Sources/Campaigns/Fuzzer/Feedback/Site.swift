@@ -1,6 +1,5 @@
 import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineScenarios
 
 /// A program behavior and its occurrences in one run. A hunt targets faults at these occurrences.
 struct Site: Codable, Sendable {

@@ -1,5 +1,4 @@
 import FaultlineOutcomes
-import FaultlinePrimitives
 import FaultlineStatistics
 
 /// The scores of self-healing policies on a scenario suite. If there is an oracle that knows the injected faults,

@@ -1,4 +1,3 @@
-import FaultlineEngine
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios

@@ -1,6 +1,5 @@
 import FaultlineControlLoop
 import FaultlineObservation
-import FaultlinePrimitives
 
 /// The settings of a run's control loop, and the evidence that its mapping works. Outlasts the manager's crashes.
 final class HealingRun {

@@ -2,7 +2,6 @@ import FaultlineConfiguration
 import FaultlineControlLoop
 import FaultlineHealing
 import FaultlinePolicies
-import FaultlinePrimitives
 import FaultlineTelemetry
 
 /// Maps the sensors and actions of a `ClusterHealer` to the interfaces of real servers.

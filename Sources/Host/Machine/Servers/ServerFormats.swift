@@ -1,6 +1,4 @@
 import FaultlineConfiguration
-import FaultlineEngine
-import FaultlineNode
 import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineSockets

@@ -1,13 +1,11 @@
 import FaultlineClients
 import FaultlineConfiguration
 import FaultlineEngine
-import FaultlineNode
 import FaultlineObservation
 import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineSystem
 import FaultlineTestControl
-import FaultlineWorkloads
 
 extension ServerSettings {
   package static func keys(_ nodes: [String]) -> Section<ServerSettings> {

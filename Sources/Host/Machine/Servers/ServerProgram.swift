@@ -1,13 +1,10 @@
 import FaultlineClients
 import FaultlineEngine
-import FaultlineNode
 import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRuntime
-import FaultlineSystem
 import FaultlineTestControl
-import FaultlineWorkloads
 
 extension ServerSettings {
   /// The server settings of one node. `ServerKeys.swift` documents each setting.

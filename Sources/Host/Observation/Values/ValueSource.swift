@@ -1,7 +1,5 @@
 import FaultlineConfiguration
-import FaultlineEngine
 import FaultlinePrimitives
-import FaultlineProcesses
 import FaultlineRuntime
 import FaultlineWorkloads
 

@@ -89,8 +89,6 @@ package struct ImageCache {
     func cached() -> ContainerImage? {
       guard (try? String(contentsOfFile: stampFile, encoding: .utf8)) == stamp else { return nil }
       let configuration = URL(fileURLWithPath: record).resolvingSymlinksInPath()
-      // Earlier versions kept images in another directory, without verifying all layers.
-      guard configuration.pathComponents.dropLast(2).last == "verified" else { return nil }
       return try? ContainerImage(in: configuration.deletingLastPathComponent(), record: record)
     }
     if let image = cached() { return image }

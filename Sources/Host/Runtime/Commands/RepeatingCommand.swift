@@ -1,4 +1,3 @@
-import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses

@@ -1,4 +1,3 @@
-import FaultlineOutcomes
 import FaultlineSockets
 
 /// Finds the beginnings of requests in the packets that the caller of one connection sends.

@@ -196,7 +196,7 @@ struct ScoreCommand: ParsableCommand {
     let (results, stop) = try sweep.run()
     if stop == .interrupted {
       Terminal.log("Interrupted; there is no score.\n")
-      throw ExitCode.interrupted
+      throw ExitStatus.interrupted
     }
     // A policy that prevents all effects of a fault makes its run inconclusive, which is no reason to doubt its score.
     let doubtful = try results.summary().groups.filter {

@@ -1,4 +1,5 @@
 import FaultlineArtifacts
+import FaultlineConsole
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRun
@@ -17,7 +18,7 @@ package struct AlertEvaluation {
   /// - Parameters:
   ///   - path: the scenario's file, for the error message.
   ///   - factor: divides the sampling interval; nil keeps it.
-  /// - Throws: `ObservabilityError` if the shortened interval needs too many samples.
+  /// - Throws: `CommandError` if the shortened interval needs too many samples.
   package init(_ scenario: Scenario, path: String, shortenedBy factor: Int64?) throws {
     interval = try Self.interval(of: scenario, path: path, shortenedBy: factor)
     var prepared = scenario
@@ -36,8 +37,8 @@ package struct AlertEvaluation {
     let samples = scenario.duration.count / interval.count
     let maxSampleCount = TelemetrySettings.maxSamples(nodes: scenario.cluster.nodes.count)
     guard samples <= maxSampleCount else {
-      throw ObservabilityError.badInput(
-        "\(path): --shorten \(factor) needs \(samples) samples; expected at most \(maxSampleCount)")
+      throw CommandError(
+        .badInput, "\(path): --shorten \(factor) needs \(samples) samples; expected at most \(maxSampleCount)")
     }
     return interval
   }

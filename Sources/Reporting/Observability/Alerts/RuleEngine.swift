@@ -1,4 +1,5 @@
 import FaultlineConfiguration
+import FaultlineConsole
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
@@ -34,7 +35,7 @@ package struct RuleEngine: Sendable {
       ["check", "rules", "--lint=none", "\($0)/rules.yml"]
     }
     guard check.status == 0 else {
-      throw ObservabilityError.badInput("\(path): \(Self.errorMessage(in: check.output))")
+      throw CommandError(.badInput, "\(path): \(Self.errorMessage(in: check.output))")
     }
     rules = try RuleSet(text, file: path, shortenedBy: divisor)
     selectors = Set(rules.rules.flatMap(\.expression.selectors)).sorted { $0.text < $1.text }
@@ -76,7 +77,7 @@ package struct RuleEngine: Sendable {
     }.output
     let results = output.split(separator: "\n").map { $0.drop { $0 == " " } }.filter { $0.hasPrefix("got:") }
     guard results.count == queries.count else {
-      throw ObservabilityError.badInput("Prometheus could not evaluate the rules: \(Self.errorMessage(in: output))")
+      throw CommandError(.badInput, "Prometheus could not evaluate the rules: \(Self.errorMessage(in: output))")
     }
     var evaluation = Evaluation()
     evaluation.firings = firings(zip(steps, results).map { ($0.count, $1) }, end: times.last ?? 0)

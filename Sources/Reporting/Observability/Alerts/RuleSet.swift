@@ -1,4 +1,5 @@
 import FaultlineConfiguration
+import FaultlineConsole
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 
@@ -56,7 +57,7 @@ package struct RuleSet: Sendable {
       }
     }
     guard !alerts.isEmpty else {
-      throw ObservabilityError.badInput("\(file): found no alerting rule; expected at least one")
+      throw CommandError(.badInput, "\(file): found no alerting rule; expected at least one")
     }
   }
 

@@ -1,4 +1,5 @@
 import FaultlineCompression
+import FaultlineConsole
 import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
@@ -75,7 +76,7 @@ package struct OTLPExporter: Sendable {
         let pause = max(min(delay ?? 0, 1e9), min(left, backoff * .random(in: 0.8...1.2)))
         let next = ContinuousClock.now + .seconds(pause)
         guard isTemporary, left > 0, pause <= left else {
-          throw ObservabilityError.inputOutput("\(url): \(reason)")
+          throw CommandError(.inputOutput, "\(url): \(reason)")
         }
         warn("\(url): \(reason); retrying in \(HumanFormat.duration(Int64(pause * 1e9)))")
         while ContinuousClock.now < next {
@@ -92,7 +93,7 @@ package struct OTLPExporter: Sendable {
 
   private static func protobuf(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> [UInt8] {
     guard let request = Value(line: String(decoding: json, as: UTF8.self)) else {
-      throw ObservabilityError.badInput("the \(signal.rawValue) are not in the OTLP/JSON format that runs write")
+      throw CommandError(.badInput, "the \(signal.rawValue) are not in the OTLP/JSON format that runs write")
     }
     return (signal == .traces ? OTLPMessage.traces : .metrics).encode(request)
   }

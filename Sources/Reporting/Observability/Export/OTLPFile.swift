@@ -1,3 +1,4 @@
+import FaultlineConsole
 import FaultlineRun
 import FaultlineText
 import Foundation
@@ -45,8 +46,8 @@ package struct OTLPFile {
         (try? JSONDecoder().decode(Object.self, from: Data(line))) != nil,
         times.allSatisfy({ (1...1 << 62).contains($0.value) })
       else {
-        throw ObservabilityError.badInput(
-          "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
+        throw CommandError(
+          .badInput, "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
       }
       end = times.reduce(end) { max($0, $1.value) }
       lines.append(

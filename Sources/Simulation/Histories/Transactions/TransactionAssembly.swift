@@ -1,5 +1,4 @@
 import FaultlineNode
-import FaultlinePrimitives
 
 extension Transactions {
   /// Builds a transaction history from the `txn` operations of a run.

@@ -1,5 +1,4 @@
 import FaultlineNode
-import FaultlineTelemetry
 
 /// A history of transactions that append to lists or write registers. Each value is written at most once per key,
 /// so a read identifies the write that it observed.

@@ -156,7 +156,7 @@ struct ReferenceExperimentsCommand: ParsableCommand {
     Terminal.log(
       "Interrupted after \(comparisons.count) of \(HumanFormat.count(UInt64(count), "experiment")); no file was written.\n"
     )
-    throw ExitCode.interrupted
+    throw ExitStatus.interrupted
   }
 
   private func deliver(_ comparisons: [ReferenceComparison], _ directory: String?) throws {
