@@ -106,7 +106,7 @@ package struct ClientMeasures {
   var tolerance: Tolerance {
     if let baselineTolerance { return baselineTolerance }
     let firstFault = faults.map(\.from).min() ?? .never
-    let hasErrors = (operations + healthChecks).contains { $0.hasFailed && $0.ended < firstFault }
+    let hasErrors = [operations, healthChecks].joined().contains { $0.hasFailed && $0.ended < firstFault }
     return hasErrors ? Tolerance(baseline: attempts().filter { $0.ended < firstFault }) : Tolerance()
   }
 

@@ -44,8 +44,8 @@ struct RecoveryCheck {
       return .violated(detail + lastError(relapse.lastError.error), clues: clues(relapse.lastError.error))
     }
     let recovered = times.map { $0.since + $0.time }.max() ?? recovery.heal
-    let outages = clients.timeline(of: kinds).filter { $0.invoked > recovered }.outages
     if clients.isReal || recovery.lastError != nil,
+      case let outages = clients.timeline(of: kinds).filter({ $0.invoked > recovered }).outages,
       let late = outages.first(where: { $0.length - $0.idleAfter > bound })
     {
       return .inconclusive(
@@ -66,7 +66,7 @@ struct RecoveryCheck {
       let time = HumanFormat.moment(error.invoked.nanoseconds)
       return .inconclusive("not checked: attempts kept failing until \(time), and too few followed")
     }
-    let successes = clients.attempts(of: kinds).attempts.filter { $0.isServed && $0.invoked >= recovery.heal }
+    let successes = clients.attempts(of: kinds).attempts.lazy.filter { $0.isServed && $0.invoked >= recovery.heal }
     let evidence = Evidence(.operations, at: successes.map(\.invoked), after: [.lastFault])
     return .held("\(text(slowest, recovery)), within \(text(bound))", evidence)
   }

@@ -46,7 +46,7 @@ package struct RecoveryRecord: Hashable, Sendable {
   /// Describes how a system has recovered.
   static func describe(_ report: SettleReport, _ clients: ClientMeasures) -> String {
     var parts = ["no server stayed down"]
-    if let recovery = clients.recovery(), case let window = recovery.window, !window.isEmpty {
+    if let recovery = clients.recovery(), case let window = Array(recovery.window), !window.isEmpty {
       let time = recovery.lastError == nil ? nil : recovery.times.map(\.time).max()
       let served = "served \(HumanFormat.count(UInt64(window.count), "attempt")) as it does without faults"
       parts = [time.map { "recovered in \(HumanFormat.duration($0.count)), and then \(served)" } ?? served]

@@ -172,7 +172,9 @@ package struct Recovery: Sendable {
   // MARK: The clean window
 
   /// The attempts of the workload since the last unexpected error.
-  package var window: [Attempt] { attempts[windowStart...].filter { $0.origin != .probe } }
+  package var window: LazyFilterSequence<ArraySlice<Attempt>> {
+    attempts[windowStart...].lazy.filter { $0.origin != .probe }
+  }
 
   /// The attempts without an outcome, the oldest first.
   package var pending: [Attempt] {
@@ -372,7 +374,7 @@ package struct Recovery: Sendable {
   package var times: [Time] {
     let errors = aftermath?.errors ?? []
     let served = attempts.first(where: \.isServed)
-    return timeline.filter { $0.ended > heal }.classes.compactMap { name, attempts in
+    return timeline.classes(endedAfter: heal).compactMap { name, attempts in
       guard let first = attempts.first(where: { $0.invoked >= heal }) else { return nil }
       // After a workload has stopped, Faultline decides when each class is tried again.
       let isDelayed = first.invoked >= timeline.workload.upperBound && served?.ended ?? .never <= first.invoked

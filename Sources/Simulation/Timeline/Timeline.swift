@@ -29,14 +29,15 @@ package struct Timeline: Sendable {
   }
 
   /// The attempts of each class: writes, reads, and then the others in the order of their first occurrence.
-  package var classes: [(name: StaticText, attempts: [Attempt])] {
-    classIndices.map { name, indices in (name, indices.map { attempts[$0] }) }
+  package func classes(endedAfter start: Instant? = nil) -> [(name: StaticText, attempts: [Attempt])] {
+    classIndices(endedAfter: start).map { name, indices in (name, indices.map { attempts[$0] }) }
   }
 
   /// Attempts are large, and copying those of a busy run would cost a fifth of its time.
-  private var classIndices: [(name: StaticText, indices: [Int])] {
+  private func classIndices(endedAfter start: Instant? = nil) -> [(name: StaticText, indices: [Int])] {
     var classes: [(name: StaticText, indices: [Int])] = [("write", []), ("read", [])]
     for index in attempts.indices where !attempts[index].isLocal {
+      if let start, attempts[index].ended <= start { continue }
       let name = attempts[index].operationClass
       let position = classes.firstIndex { $0.name == name } ?? classes.count
       if position == classes.count { classes.append((name, [])) }
@@ -108,7 +109,7 @@ package struct Outage: Sendable {
 extension Timeline {
   /// The outages of each class and of local reads. Of two that overlap, only the longer one is listed.
   package var outages: [Outage] {
-    let groups = [attempts.indices.filter { attempts[$0].isLocal }] + classIndices.map(\.indices)
+    let groups = [attempts.indices.filter { attempts[$0].isLocal }] + classIndices().map(\.indices)
     var kept: [Outage] = []
     for outage in groups.flatMap(outages(ofOneClass:)).sorted(by: { $0.start < $1.start }) {
       guard let last = kept.last, outage.start < last.end else {

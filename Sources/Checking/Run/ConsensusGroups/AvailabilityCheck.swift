@@ -96,7 +96,7 @@ struct AvailabilityCheck {
     -> [PartialOutage]
   {
     guard timeline.attempts.contains(where: \.hasFailed) else { return [] }
-    let classes = timeline.classes.map { ("\($0)", "\($0)", $1, Disruption.minStreak) }
+    let classes = timeline.classes().map { ("\($0)", "\($0)", $1, Disruption.minStreak) }
     // A subject may get too few of the operations for a streak, so it fails only without any success.
     let subjects = dimensions.flatMap(timeline.attempts.grouped).map { ($0.phrase([]), $0.category, $1, 1) }
     return (classes + subjects).flatMap { name, category, operations, successes in

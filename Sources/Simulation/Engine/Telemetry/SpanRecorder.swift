@@ -176,8 +176,11 @@ struct SpanRecorder: Sendable {
   mutating func endAll(of process: Int?, _ status: SpanStatus, at end: Instant) {
     func isIncluded(_ context: TraceContext) -> Bool { process == nil || context.process == process }
     ahead = ahead.filter { traces.spans[$0].end > end }
+    let slots = open.occupiedSlots
+    // The optimizer copies shared spans before these loops, even if there is nothing to end.
+    guard !ahead.isEmpty || !slots.isEmpty else { return }
     for index in ahead where isIncluded(traces.spans[index].context) { finish(index, status, at: end) }
-    for slot in open.occupiedSlots where isIncluded(open[slot].context) && !open[slot].hasEnded {
+    for slot in slots where isIncluded(open[slot].context) && !open[slot].hasEnded {
       open[slot].hasEnded = true
       ended.append(open.hash(at: slot))
       if open[slot].context.isSampled { finish(open[slot].spanIndex, status, at: end) }
