@@ -3,7 +3,6 @@ import FaultlineConsole
 import FaultlineEngine
 import FaultlineExecutor
 import FaultlineOutcomes
-import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -52,6 +51,8 @@ package struct Runner {
 
   /// A user may want a run that takes days.
   private static let timeout = Duration.seconds(365 * 86_400)
+  /// If this many seeds get to no test, the command is taken to be a mistake. A single seed may just be unlucky.
+  private static let maxRunsWithoutTests = 10
 
   /// All runs of one scenario file are adjacent.
   package private(set) var runs: [PlannedRun]
@@ -116,10 +117,21 @@ package struct Runner {
     }
   }
 
-  /// Whether the only scenario is a test suite, and its command has got to no test.
-  package func ranNoTest(_ run: RunSummary) -> Bool {
-    files.count == 1 && files[0].scenario.isSuite && run.verdict == .inconclusive
-      && run.tests.allSatisfy { $0.outcome == .skipped }
+  /// Whether the only scenario is a test suite, and its command has got to no test in any of these runs.
+  package func ranNoTest(in runs: [FinishedRun]) -> Bool {
+    guard files.count == 1, files[0].scenario.isSuite, !runs.isEmpty else { return false }
+    return runs.map(\.summary).allSatisfy {
+      $0.verdict == .inconclusive && $0.tests.allSatisfy { $0.outcome == .skipped }
+    }
+  }
+
+  /// Returns the options for the runs of a file. Files with the same scenario name, such as the findings of one hunt,
+  /// get numbered directories, or they could replace each other's runs.
+  private func options(ofFile index: Int) -> RunOptions {
+    let namesakes = files[..<index].count { $0.scenario.name == files[index].scenario.name }
+    var options = options
+    if namesakes > 0 { options.directory? += "/\(namesakes + 1)" }
+    return options
   }
 
   private func note(_ message: String) { if !options.isQuiet { Terminal.log(message + "\n") } }
@@ -154,11 +166,15 @@ package struct Runner {
       tallies[file].add(run.summary, expecting: files[file].scenario.expectedMarks.map(\.name))
     }
     var reasons = inconclusiveReasons + tallies.inconclusiveReasons(isComplete: stop == .complete)
-    if stop == .outOfTime {
-      reasons.append("Only \(finished.count) of \(runs.count) runs were made in the time limit")
+    let made = "Only \(finished.count) of \(runs.count) runs were made"
+    switch stop {
+    case .outOfTime: reasons.append("\(made) in the time limit")
+    case .interrupted: reasons = ["\(made) before the interruption"]
+    case .stopped where finished.count < runs.count && ranNoTest(in: finished):
+      reasons.append("\(made), because none of them ran a test")
+    case .stopped, .complete: break
     }
-    return Results(
-      runs: finished, stop: stop, tallies: tallies, inconclusiveReasons: stop == .interrupted ? [] : reasons)
+    return Results(runs: finished, stop: stop, tallies: tallies, inconclusiveReasons: reasons)
   }
 
   private func execute(_ strategy: inout InOrder, _ display: ProgressDisplay) throws -> Executor.Stop {
@@ -183,9 +199,9 @@ package struct Runner {
     mutating func next() -> RunJob? {
       guard started < runner.references?.count ?? runner.runs.count else { return nil }
       let run = runner.runs[started]
-      var job = RunJob(
-        subject: started / runner.runsPerFile, seed: run.seed, replay: run.replay(with: runner.replayArguments),
-        runner.options)
+      let file = started / runner.runsPerFile
+      let replay = run.replay(with: runner.replayArguments)
+      var job = RunJob(subject: file, seed: run.seed, replay: replay, runner.options(ofFile: file))
       job.reference = runner.references?[started]
       started += 1
       return job
@@ -200,8 +216,7 @@ package struct Runner {
       finished.append(run)
       try show(finished)
       display.finishRun(run.summary.verdict)
-      // A test command that cannot run any test would say the same with every seed.
-      if finished.count == 1, runner.ranNoTest(run.summary) { return false }
+      if finished.count == Runner.maxRunsWithoutTests, runner.ranNoTest(in: finished) { return false }
       return !(runner.failsFast && run.summary.verdict.isFailure)
     }
 

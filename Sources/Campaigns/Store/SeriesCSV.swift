@@ -22,7 +22,7 @@ package enum SeriesCSV {
 
   /// Converts the contents of a run's OpenMetrics file to CSV. `path` is used in error messages.
   ///
-  /// - Throws: `ResultError` for the first malformed line.
+  /// - Throws: `ResultError` for the first malformed line, or if the file is truncated.
   package static func file(_ openMetrics: [UInt8], path: String) throws(ResultError) -> [UInt8] {
     let lines = String(decoding: openMetrics, as: UTF8.self).utf8.split(separator: UInt8(ascii: "\n")).map(
       Substring.init)
@@ -33,6 +33,7 @@ package enum SeriesCSV {
       }
       samples.append(sample)
     }
+    guard lines.last == "# EOF" else { throw .bad(path: path, "is truncated; expected '# EOF' at the end") }
     let bySeries = samples.grouped(by: \.series)
     let labels = bySeries.map { series in
       series.key.matches(of: /(\w+)="((?:[^"\\]|\\.)*)"/).map { (name: String($0.1), value: String($0.2)) }

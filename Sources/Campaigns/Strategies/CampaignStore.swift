@@ -95,6 +95,9 @@ final class CampaignStore {
     return set
   }
 
+  /// Removes the reports of the stored results, which are about to change.
+  func removeReports(_ names: [String]) { for name in names { unlink("\(options.directory)/\(name)") } }
+
   func add(_ row: ResultSet.Finished, accesses used: [FileAccess]) throws {
     accesses[row.set, default: []] += used
     rows.append(row)

@@ -3,7 +3,6 @@ import FaultlineFuzzer
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineStore
-import FaultlineSystem
 import FaultlineText
 import FaultlineTriage
 
@@ -317,8 +316,10 @@ extension HuntReport {
     let tested = try sets.map {
       try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results, written)
     }
+    let started = sets.map(\.scenario) + failed.map(\.scenario)
+    let planned = try results.notes(FailedBaseline.self, FailedBaseline.plannedCategory, of: nil)
     self.init(
       command: try results.kind().rawValue, version: sets.map(\.version).distinct.joined(separator: ", "),
-      scenarios: tested + failed.map(\.report))
+      scenarios: tested + (failed + planned.filter { !started.contains($0.scenario) }).map(\.report))
   }
 }

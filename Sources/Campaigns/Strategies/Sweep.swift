@@ -23,22 +23,27 @@ package struct Sweep {
 
   package func run() throws -> (results: ResultSet, stop: Executor.Stop) {
     let store = try CampaignStore(.sweep, options)
-    if grid.isUntrusted { try rejectForeignOutput(in: store.results) }
+    try rejectOtherScenarios(in: store.results)
     let sets = try zip(grid.sets, grid.pointsWithProcesses).map { plan, points in
       try store.enter(plan, SystemUnderTest(points, at: plan.path, outputs: options.outputs))
     }
     if retries { for set in sets { _ = try store.results.deleteUnfinishedRuns(set) } }
     let finished = try zip(sets, grid.sets).map { try store.results.finished($0, points: $1.points.count) }
+    // Files without stored runs are from discarded results, and an untrusted project can ship both.
+    for (plan, seeds) in zip(grid.sets, finished) where grid.isUntrusted || seeds.allSatisfy(\.isEmpty) {
+      try SweepFailureStore(in: options.directory).remove(scenario: plan.scenario)
+    }
     let all = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) }, shard: options.shard)
     let jobs = SweepJobs(
       grid.points.map { .init(seeds: $0.seeds, finished: finished[$0.set][$0.number]) }, shard: options.shard)
     let left = jobs.count { _ in true }
     announce(requested: all.count { _ in true }, left: left)
+    if left > 0 { store.removeReports([HTMLReportFile.name]) }
     var stop = Executor.Stop.complete
     if left > 0, let slurm = options.slurm {
       stop = try store.run(on: slurm)
       // A project can use variables to give itself another name in a shard.
-      if grid.isUntrusted { try rejectForeignOutput(in: store.results) }
+      try rejectOtherScenarios(in: store.results)
       let summary = try store.results.summary()
       if stop == .complete, summary.runs < summary.requested {
         stop = summary.verdicts.failing > 0 ? .stopped : .outOfTime
@@ -56,16 +61,14 @@ package struct Sweep {
     return (store.results, stop)
   }
 
-  /// Leaves nothing that the summary would suggest, but that this command does not write.
-  private func rejectForeignOutput(in results: ResultSet) throws {
+  /// The verdict and the summary cover the whole store, so it must hold only what this command runs.
+  private func rejectOtherScenarios(in results: ResultSet) throws {
     let names = grid.sets.map(\.scenario)
-    if let other = try results.sets().map(\.set.scenario).first(where: { !names.contains($0) }) {
-      throw CommandError(
-        .badInput,
-        "\(options.directory): found results of \(quoted(other)); expected only those of the untrusted project. "
-          + "Choose another directory with --out, or discard them with --fresh")
-    }
-    for name in names { try SweepFailureStore(in: options.directory).remove(scenario: name) }
+    guard let other = try results.sets().map(\.set.scenario).first(where: { !names.contains($0) }) else { return }
+    throw CommandError(
+      .badInput,
+      "\(options.directory): found results of \(quoted(other)); expected only those of the given scenarios. "
+        + "Choose another directory with --out, or discard them with --fresh")
   }
 
   private func announce(requested: Int, left: Int) {

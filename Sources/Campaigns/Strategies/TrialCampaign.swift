@@ -40,6 +40,8 @@ struct UntestableScenario: ErrorWithExitCode, CustomStringConvertible {
 /// An `UntestableScenario` in a store, so that `results` and `merge` do not pass without it.
 struct FailedBaseline: Codable {
   static let category = "baseline"
+  /// The category of the notes that stand for a scenario until it has results or a failed baseline.
+  static let plannedCategory = "planned"
 
   let scenario, path: String
   let verdict: Verdict
@@ -92,6 +94,13 @@ final class TrialCampaign {
     let discarded =
       options.isFresh ? try? ResultSet.open(options.directory).notes(KnownFinding.self, "finding", of: nil) : []
     store = try CampaignStore(kind, options)
+    store.removeReports([HTMLReportFile.name, HuntReport.jsonName, HuntReport.markdownName])
+    for file in files {
+      let planned = FailedBaseline(
+        scenario: file.scenario.name, path: file.path, verdict: .inconclusive,
+        reason: "The scenario has not run. Rerun the command to continue.")
+      try store.results.store(notes: [(FailedBaseline.plannedCategory, "", planned)], of: file.scenario.name)
+    }
     for name in (discarded ?? []).flatMap({ [$0.fileName, $0.fileName + ".yaml"] })
     where FileManager.default.fileExists(atPath: "\(options.directory)/\(name)") {
       try FileManager.default.removeItem(atPath: "\(options.directory)/\(name)")
@@ -236,10 +245,13 @@ extension Encodable {
 }
 
 extension HuntReport {
+  fileprivate static let jsonName = "report.json"
+  fileprivate static let markdownName = "summary.md"
+
   /// Writes the report as HTML, JSON and Markdown.
   package func write(to directory: String) throws {
     try OutputFile.write(HuntPage(self).bytes, to: "\(directory)/\(HTMLReportFile.name)")
-    try OutputFile.write(snakeCaseJSON, to: "\(directory)/report.json")
-    try OutputFile.write(markdown.utf8, to: "\(directory)/summary.md")
+    try OutputFile.write(snakeCaseJSON, to: "\(directory)/\(Self.jsonName)")
+    try OutputFile.write(markdown.utf8, to: "\(directory)/\(Self.markdownName)")
   }
 }

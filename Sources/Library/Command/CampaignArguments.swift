@@ -86,7 +86,7 @@ package struct ReportArguments: ParsableArguments {
   @Option(help: ArgumentHelp("Also write a JUnit report to this file.", valueName: "file"))
   package var junit: String?
 
-  @Flag(help: "Print only what did not pass.")
+  @Flag(help: "Print only what did not pass. JSON output stays complete.")
   package var quiet = false
 
   package init() {}

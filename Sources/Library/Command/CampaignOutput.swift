@@ -1,13 +1,16 @@
 import ArgumentParser
 import FaultlineExecutor
-import FaultlineRun
 import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
+import Glibc
 
 extension CampaignArguments {
   /// The number of shards on Slurm, unless `--shards` is given.
   private static let defaultShards = 16
+
+  /// Must be called before the scenarios are read. The tasks of Slurm leave the reports to their parent.
+  func begin() throws { if slurmTask == nil { try output.markUnfinished() } }
 
   /// Checks the output files, and returns the options of a campaign whose results go to `directory`.
   func options(in directory: String, reports: [String?] = []) throws -> CampaignOptions {
@@ -44,6 +47,19 @@ extension CampaignArguments {
 }
 
 extension ReportArguments {
+  /// Replaces the JUnit report by one with a failure. A command that is killed, or that rejects its input, would
+  /// otherwise leave the report of an earlier pass.
+  func markUnfinished() throws {
+    guard let junit else { return }
+    try OutputFile.prepare(junit)
+    // A pipe or a device cannot take back what it was given.
+    var status = stat()
+    guard stat(junit, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else { return }
+    var xml = JUnitXML()
+    xml.suite(inconclusiveReasons: ["The command did not finish; see its output"])
+    try OutputFile.write(xml.text.utf8, to: junit)
+  }
+
   func show(_ report: HuntReport, in directory: String) throws {
     if let junit { try OutputFile.write(report.junit(in: directory).utf8, to: junit) }
     guard format == .text else { return try Terminal.write(Array(report.snakeCaseJSON)) }

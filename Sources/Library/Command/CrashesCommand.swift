@@ -60,6 +60,7 @@ struct CrashesCommand: ParsableCommand {
   }
 
   func run() throws {
+    if !count { try campaign.begin() }
     var crashes = try Crashes(paths, settings: settings.texts, seed: seed)
     crashes.states = states
     crashes.nodes = node

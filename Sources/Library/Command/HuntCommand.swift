@@ -55,6 +55,7 @@ struct HuntCommand: ParsableCommand {
   }
 
   func run() throws {
+    try campaign.begin()
     var hunt = try Hunt(paths, settings: settings.texts, seed: seed)
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     var options = try campaign.options(

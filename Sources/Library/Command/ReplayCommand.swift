@@ -129,7 +129,8 @@ struct ReplayCommand: AsyncParsableCommand {
   private func finish(_ result: RunResult, _ directory: StoredRun, _ wall: Nanoseconds) throws {
     let command = Invocation.command(["replay", path] + choose.flatMap { ["--choose", $0] })
     var summary = result.summary(version: Version.current, wall: wall, replay: command)
-    if directory.hasOtherChoices {
+    // If the choices have changed nothing, the files would replace those of the original run.
+    if directory.hasOtherChoices, result.digest != directory.tape.end.digest {
       summary.artifacts = try RunStore(root: out).keep(
         result, summary, rendersReport: true, while: { !Interruption.isRequested })
     }

@@ -49,19 +49,19 @@ extension ReportArguments {
     if let csv = tables?.csv {
       try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
     }
+    let requested = HumanFormat.count(UInt64(summary.requested))
+    let progress = "\(HumanFormat.count(UInt64(summary.runs))) of \(requested) runs have results"
     if let junit {
-      let report = try results.junit(inconclusiveReasons: summary.inconclusiveReasons) { scenario, seed, digest in
+      let lacksRuns = !summary.isComplete && !summary.verdict.isFailure
+      let reasons = summary.inconclusiveReasons + (lacksRuns ? [progress] : [])
+      let report = try results.junit(inconclusiveReasons: reasons) { scenario, seed, digest in
         failures.directory(scenario: scenario, seed: seed, digest: digest).map(HTMLReportFile.attachment(in:))
       }
       try OutputFile.write(report.utf8, to: junit)
     }
     guard format == .text else { return try Terminal.write(ResultsJSON.line(summary)) }
     if let table, !quiet { try Terminal.print(table.markdown) }
-    if quiet, !summary.isComplete {
-      let runs = HumanFormat.count(UInt64(summary.runs))
-      let requested = HumanFormat.count(UInt64(summary.requested))
-      Terminal.log("\(results.directory): \(runs) of \(requested) runs have results\n")
-    }
+    if quiet, !summary.isComplete { Terminal.log("\(results.directory): \(progress)\n") }
     let (style, width) = Terminal.format(of: STDOUT_FILENO)
     let text = ResultsText.text(summary, style: style, width: width, failuresOnly: quiet || table != nil)
     // A requested table is meant to be copied, so all other text goes to standard error.
@@ -83,6 +83,7 @@ struct ResultsCommand: ParsableCommand {
   @OptionGroup var tables: TableArguments
 
   func run() throws {
+    try output.markUnfinished()
     let code = try output.show(ResultSet.open(directory), tables)
     if code != 0 { throw ExitCode(code) }
   }
@@ -115,6 +116,7 @@ struct MergeCommand: ParsableCommand {
   @OptionGroup var tables: TableArguments
 
   func run() throws {
+    try output.markUnfinished()
     let lock = replace ? nil : try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
     let whole = try ResultSet.merge(directories, into: out, replaces: replace) { Terminal.log("\($0)\n") }

@@ -108,6 +108,7 @@ package struct RunCommand: AsyncParsableCommand {
   }
 
   package mutating func run() async throws {
+    try campaign.begin()
     let suite = try tests.isEmpty ? nil : SuiteCommand(tests, isAlone: isAlone)
     guard !campaign.needsStore else { return try runWithStore(suite) }
     let applied = try allSettings(with: suite)
@@ -133,11 +134,6 @@ package struct RunCommand: AsyncParsableCommand {
     }
     defer { for path in created { rmdir(path) } }
     try runner.options.directory.map(RunStore.init)?.prepare()
-    if let junit = campaign.output.junit {
-      try OutputFile.prepare(junit)
-      // The tests must see the same files now as when a failure is reproduced.
-      if suite != nil, !CommandResolver.exists(junit) { try OutputFile.write([], to: junit) }
-    }
     Interruption.listen()
     if count > 1 { FreedMemory.keepForNextRun() }
     if seed == nil, seeds == nil { try runner.chooseSeedsOfFindings() }

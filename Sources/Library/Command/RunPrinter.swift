@@ -2,7 +2,6 @@ import FaultlineArtifacts
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRunner
-import FaultlineSystem
 import FaultlineText
 import Foundation
 
@@ -46,7 +45,7 @@ struct RunPrinter {
     let reasons = results.inconclusiveReasons
     let (style, width) = format
     let isInterrupted = results.stop == .interrupted
-    let ranNoTest = summaries.count == 1 && runner.ranNoTest(summaries[0])
+    let ranNoTest = runner.ranNoTest(in: results.runs)
     if !isInterrupted, !ranNoTest { logNotes(on: results, wasRepeated: wasRepeated) }
     // The summary of a single run has its own warning.
     if output.quiet || runs.count > 1 { warnIfNotReproducible(summaries) }
@@ -55,7 +54,9 @@ struct RunPrinter {
       try? print(SummaryText.failuresText(summaries, style: style, width: width))
       Terminal.log("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
     } else if output.quiet || ranNoTest && summaries[0].tests.isEmpty {
-      try print(SummaryText.failuresText(summaries, inconclusiveReasons: reasons, style: style, width: width))
+      // One run is enough to show a mistake in the command.
+      let shown = ranNoTest ? [summaries[0]] : summaries
+      try print(SummaryText.failuresText(shown, inconclusiveReasons: reasons, style: style, width: width))
     } else if summaries.count > 1 {
       try print(SummaryText.sweepText(summaries, inconclusiveReasons: reasons, style: style, width: width))
     } else {

@@ -52,6 +52,7 @@ struct SweepCommand: ParsableCommand {
   }
 
   func run() throws {
+    try campaign.begin()
     let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     let name = absolutePath(paths[0], in: "").pathParts.last?.replacing(/\.ya?ml$/, with: "") ?? "all"

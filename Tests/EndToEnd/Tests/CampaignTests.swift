@@ -40,6 +40,55 @@ struct CampaignTests {
     }
   }
 
+  @Test(
+    "The JUnit report of interrupted runs has a failure, although each run has passed", arguments: ["run", "sweep"])
+  func interruptedJUnit(command: String) throws {
+    try SweepFixture.within { directory in
+      let script = """
+        "$0" \(command) quick.yaml --seeds 1..100000 --junit ci/junit.xml 2>log &
+        timeout 60 sh -c 'until grep -qs "runs of" log; do sleep 0.1; done'
+        kill $!; wait $!
+        """
+      let result = try Tool.run(["-c", script, Tool.path], in: directory, program: "/bin/sh")
+      let report = try String(contentsOfFile: "\(directory)/ci/junit.xml", encoding: .utf8)
+      #expect(result.status == 130 && report.contains(/<failure type="inconclusive" message="[^"]* of \S+ runs/))
+    }
+  }
+
+  @Test(
+    "Invalid input replaces the JUnit report of an earlier pass",
+    arguments: ["run", "sweep", "hunt", "crashes", "results"])
+  func staleJUnit(command: String) throws {
+    try Tool.within { directory in
+      try "<testsuites/>".write(toFile: "\(directory)/junit.xml", atomically: true, encoding: .utf8)
+      #expect(try Tool.run(command, "missing.yaml", "--junit", "junit.xml", in: directory).status == 65)
+      #expect(try String(contentsOfFile: "\(directory)/junit.xml", encoding: .utf8).contains("<failure "))
+    }
+  }
+
+  @Test(
+    "An interrupted hunt leaves no earlier report, and does not pass without the scenarios that it did not reach")
+  func interruptedHunt() throws {
+    try SweepFixture.within { directory in
+      let text = SweepFixture.text.replacing(/\nsweep: .*/, with: "")
+      for name in ["quick", "later"] {
+        try text.replacing("quick", with: name).write(
+          toFile: "\(directory)/\(name).yaml", atomically: true, encoding: .utf8)
+      }
+      let script = """
+        "$0" hunt quick.yaml --runs 1 --out out --quiet >/dev/null; test -e out/summary.md || exit
+        "$0" hunt quick.yaml later.yaml --for 10m --out out 2>log &
+        timeout 60 sh -c 'until grep -qs "Hunting in quick" log; do sleep 0.1; done'
+        kill $!; wait $!
+        """
+      #expect(try Tool.run(["-c", script, Tool.path], in: directory, program: "/bin/sh").status == 130)
+      let files = try Tool.files(in: "\(directory)/out").keys
+      #expect(Set(files).isDisjoint(with: ["report.html", "report.json", "summary.md"]))
+      let results = try Tool.run("results", "out", in: directory)
+      #expect(results.status == 2 && results.text.contains("The scenario has not run"), "\(results.text)")
+    }
+  }
+
   @Test("A sweep does not pass if the time limit left one of its scenarios without a run")
   func untestedScenario() throws {
     try Tool.within { directory in

@@ -118,10 +118,29 @@ struct FlakyTestTests {
     let workspace = try Workspace("")
     let result = try Tool.run(["run", "--seeds", "1..100", "--"] + command, in: workspace.directory)
     #expect(result.status == 2 && result.text.ranges(of: "inconclusive").count == 1, "\(result.text)")
+    #expect(result.text.contains("Only 10 of 100 runs were made, because none of them ran a test"))
+  }
+
+  @Test("A seed that runs no test does not hide the failures of later seeds")
+  func unluckyFirstSeed() throws {
+    let workspace = try Workspace("")
+    let script = "test $(od -An -N1 -tu1 /dev/urandom) -lt 128 && echo 'ok 1 # skip' || echo 'not ok 1'"
+    func status(_ seeds: String) throws -> Int32 {
+      try workspace.faultline("run", "--seeds", seeds, "--artifacts", "none", "--", "sh", "-c", script).status
+    }
+    let unlucky = try #require((1...20).first { try status("\($0)..\($0)") == 2 })
+    #expect(try status("\(unlucky)..\(unlucky + 9)") == 1)
   }
 
   @Test(
-    "Results are read from the output of Rust and Swift, and a run without tests does not pass",
+    "pytest's code for an empty run is a failure once a test has run", arguments: [("true", 2), ("echo ok 1", 1)])
+  func noTestsCode(tests: String, status: Int) throws {
+    let result = try Workspace("").faultline("run", "--", "sh", "-c", "\(tests); exit 5")
+    #expect(result.status == status, "\(result.text)")
+  }
+
+  @Test(
+    "Results are read from the output of Rust, Python and Swift, and a run without tests does not pass",
     arguments: [
       (
         "test a ... ok\ntest b ... FAILED\nthread 'b' panicked at b.rs:1:\nwrong\nfailures:\n    b\n", 1,
@@ -129,6 +148,8 @@ struct FlakyTestTests {
       ),
       ("test a ... ok\ntest result: ok. 1 passed\ntest result: ok. 0 passed\n", 0, "1 passed"),
       ("test result: ok. 0 passed; 0 failed\n", 2, "no test ran"), ("test a ... ignored\n", 2, "1 skipped"),
+      ("test_a (m.T) ... ok\ntest_b (m.T) ... ", 1, "ended before the summary"),
+      ("test_a (m.T) ... ok\nRan 1 test in 0.000s\nOK\n", 0, "1 passed"),
       ("x Test a() passed after 1 s.\nx Test \"B c\" passed after 1 s.\n", 0, "2 passed"),
       ("x Test a() recorded an issue at A.swift:1: no\nx Test a() failed after 1 s.\n", 1, "failed: A.swift:1: no"),
       ("x Test run with 0 tests passed after 1 s.\n", 2, "no test ran"),

@@ -55,6 +55,17 @@ struct ReplayTests {
     }
   }
 
+  @Test("A choice that is never reached leaves the files of the original run alone")
+  func unreachedChoice() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let run = try stored(in: directory, "--no-report", "--no-trace", "--no-metrics")
+      let files = try Tool.files(in: directory)
+      let choice = "{message: VoteReply, from: n2, to: n1, number: 900, drop: true}"
+      #expect(try Tool.run("replay", run, "--choose", choice, "--out", directory).status == 2)
+      #expect(try Tool.files(in: directory) == files)
+    }
+  }
+
   @Test("`replay` rejects a path that is not a run's directory and names it", .slow)
   func rejected() throws {
     try Tool.within { (directory: String) throws -> Void in

@@ -134,6 +134,18 @@ struct RunTests {
     #expect(result.status == 0, "\(result.errors)")
   }
 
+  @Test("Metrics that end early are not exported")
+  func truncatedMetrics() throws {
+    try SweepFixture.within { directory in
+      let result = try Tool.run("run", "quick.yaml", "--no-report", "--format", "json", in: directory)
+      let run = try #require(try Tool.object(result.output)["artifacts"] as? String)
+      #expect(try Tool.run("export", run, "--csv", "whole", in: directory).status == 0)
+      try Tool.run(["-i", "20q", "\(run)/metrics.om"], in: directory, program: "/bin/sed")
+      let export = try Tool.run("export", run, "--csv", "part", in: directory)
+      #expect(export.status == 65 && export.errors.contains("metrics.om: is truncated"), "\(export.text)")
+    }
+  }
+
   @Test("`--set` overrides a value from the scenario file")
   func settings() throws {
     let result = try Tool.run(

@@ -43,6 +43,42 @@ struct SeveralScenariosTests {
     }
   }
 
+  @Test("A pass does not replace the files of a failure with the same name, seed and digest")
+  func sameName() throws {
+    try Self.within { directory in
+      let strict = try String(contentsOfFile: "\(directory)/b.yml", encoding: .utf8).replacing(
+        "strict", with: "quick")
+      try strict.write(toFile: "\(directory)/b.yml", atomically: true, encoding: .utf8)
+      let result = try Tool.run("run", "b.yml", "a.yaml", "--jobs", "1", "--format", "json", in: directory)
+      let stored = try result.lines.map { try #require(Tool.object($0)["artifacts"] as? String) }
+      #expect(try stored.map { try Tool.run("replay", $0, in: directory).status } == [1, 0])
+    }
+  }
+
+  @Test("A sweep rejects the results of a scenario that was removed, and `--fresh` discards them with their files")
+  func removedScenario() throws {
+    try Self.within { directory in
+      let first = try Tool.run("sweep", "a.yaml", "b.yml", "c.yaml", "--out", "out", in: directory)
+      #expect(first.lines.last == "  ✗ 1 of 3 scenarios failed in 1 of 3 runs.")
+      #expect(try Tool.run("report", "out", in: directory).status == 0)
+      let fewer = ["sweep", "a.yaml", "b.yml", "--set", "expect=[safety]", "--out", "out"]
+      let rejected = try Tool.run(fewer, in: directory)
+      #expect(rejected.status == 65 && rejected.errors.contains("found results of 'other'"), "\(rejected.text)")
+      #expect(try Tool.run(fewer + ["--fresh"], in: directory).status == 0)
+      #expect(try Tool.files(in: "\(directory)/out").keys.sorted() == ["results.sqlite"])
+    }
+  }
+
+  @Test("A threshold does not pass if a new scenario fails", arguments: [("b.yml", 2), ("c.yaml", 0)])
+  func unpairedFailure(added: String, status: Int) throws {
+    try Self.within { directory in
+      try Tool.run("sweep", "a.yaml", "--out", "before", in: directory)
+      try Tool.run("sweep", "a.yaml", added, "--out", "after", "--no-report", in: directory)
+      let result = try Tool.run("compare", "before", "after", "--threshold", "failures=+0", in: directory)
+      #expect(result.status == status && result.output.contains("✓ failures=+0") == (status == 0), "\(result.text)")
+    }
+  }
+
   @Test("Files and directories that are not included as scenarios are reported")
   func leftovers() throws {
     try Self.within { directory in

@@ -100,6 +100,7 @@ package enum Comparison {
       guard let earlier = old[row.seed] else { continue }
       found.pairs += 1
       if row.verdict == .inconclusive { found.inconclusive += 1 }
+      if row.verdict.isFailure { found.failing += 1 }
       if row.verdict.isFailure, !earlier.isFailure {
         found.newlyFailing += 1
         found.example = found.example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")

@@ -22,7 +22,8 @@ package struct ComparisonPage {
     let better = comparison.differences.count { $0.change == .better }
     let newlyFailing = comparison.verdicts.reduce(0) { $0 + $1.newlyFailing }
     let failed = comparison.gates.filter { !$0.holds }
-    let kind = newlyFailing > 0 || !failed.isEmpty ? "violation" : worse > 0 ? "inconclusive" : "pass"
+    let isDoubtful = worse > 0 || !comparison.inconclusiveReasons.isEmpty
+    let kind = newlyFailing > 0 || !failed.isEmpty ? "violation" : isDoubtful ? "inconclusive" : "pass"
     let measures = { (count: Int) in HumanFormat.count(UInt64(count), "measure") }
     let headline =
       (newlyFailing > 0

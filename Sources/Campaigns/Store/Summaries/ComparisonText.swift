@@ -55,7 +55,7 @@ extension TerminalReport {
         StyledText(" after: "), StyledText("\(HumanFormat.count(UInt64(pairs), "pair")) of runs."),
       ], hanging: 4)
     for note in comparison.notes { terminal.line([StyledText("· \(note)", .faint)], hanging: 4) }
-    gates(comparison.gates)
+    gates(of: comparison)
     terminal.gap()
     for verdicts in comparison.verdicts { self.verdicts(verdicts) }
     for found in comparison.verdicts {
@@ -66,12 +66,13 @@ extension TerminalReport {
     }
   }
 
-  private mutating func gates(_ gates: [SweepComparison.Gate]) {
-    guard !gates.isEmpty else { return }
+  private mutating func gates(of comparison: SweepComparison) {
+    guard !comparison.gates.isEmpty else { return }
     terminal.gap()
-    for gate in gates {
+    let held: Verdict = comparison.inconclusiveReasons.isEmpty ? .pass : .inconclusive
+    for gate in comparison.gates {
       let pointName = gate.settings.isEmpty ? gate.scenario : "\(gate.scenario) at \(gate.settings)"
-      let verdict: Verdict = gate.holds ? .pass : .violation
+      let verdict = gate.holds ? held : .violation
       item(verdict.mark, gate.text, [StyledText(" \(pointName): "), StyledText(gate.detail, verdict.textTone)])
     }
   }

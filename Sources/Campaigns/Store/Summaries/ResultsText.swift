@@ -47,7 +47,7 @@ extension TerminalReport {
     }
     terminal.gap()
     item(
-      summary.verdict.mark, summary.subject + points,
+      summary.verdict.mark, summary.sentenceSubject + points,
       [StyledText(" \(summary.sentence).", summary.verdict.textTone)])
   }
 

@@ -47,7 +47,8 @@ package struct SweepComparison: Sendable {
     package var scenario: String
     package var settings: String
     package var pairs = 0
-    /// The number of seeds that fail only in the later sweep.
+    /// The number of seeds that fail in the later sweep, and of those that did not before.
+    var failing = 0
     package var newlyFailing = 0
     package var newlyPassing = 0
     /// The number of seeds that are inconclusive in the later sweep, and of those that were not before.
@@ -108,12 +109,15 @@ extension SweepComparison {
     if !later.isComplete {
       inconclusiveReasons.append("only \(later.runs) of \(later.requested) runs have results")
     }
+    if case let unpaired = later.verdicts.failing - verdicts.map(\.failing).reduce(0, +), unpaired > 0 {
+      inconclusiveReasons.append("\(unpaired) of the failing runs cannot be paired with an earlier run")
+    }
     for point in verdicts {
       let hasLostEvidence = Double(point.newlyInconclusive) > Self.maxNewlyInconclusiveShare * Double(point.pairs)
       guard hasLostEvidence || point.inconclusive * 2 >= point.pairs else { continue }
       inconclusiveReasons.append(
         "\(point.inconclusive) of \(point.pairs) seeds of \(point.scenario) are inconclusive")
     }
-    notes += inconclusiveReasons.map { "The thresholds are not checked: in \(path), \($0)" }
+    notes += inconclusiveReasons.map { "Thresholds that hold are inconclusive: in \(path), \($0)" }
   }
 }

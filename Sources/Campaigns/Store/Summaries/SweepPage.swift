@@ -31,7 +31,7 @@ package struct SweepPage {
 
   private func verdict(_ html: inout Markup) {
     let kind: Verdict = summary.verdict.isFailure ? .violation : summary.verdict
-    let headline = summary.runs == 0 ? "No seed has run yet." : "\(summary.subject) \(summary.sentence)."
+    let headline = summary.runs == 0 ? "No seed has run yet." : "\(summary.sentenceSubject) \(summary.sentence)."
     PageFrame.verdict(&html, kind.rawValue, headline) { html in
       html.element(
         "p", summary.verdicts.inWords.map { $0.words.replacing("\u{A0}", with: " ") }.joined(separator: " · "))

@@ -1,6 +1,5 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
-import FaultlineText
 
 /// The aggregated results of a sweep: statistics for each grid point, and the distinct failures.
 package struct SweepSummary: Hashable, Sendable {
@@ -138,8 +137,14 @@ package struct SweepSummary: Hashable, Sendable {
     return names.count == 1 ? names[0] : HumanFormat.count(UInt64(names.count), "scenario")
   }
 
+  /// The subject of `sentence`, such as `1 of 3 scenarios` if only some have failed.
+  package var sentenceSubject: String {
+    let failed = points.filter { $0.verdicts.failing > 0 }.map(\.scenario).distinct.count
+    return 0 < failed && failed < scenarios.count ? "\(failed) of \(subject)" : subject
+  }
+
   /// A phrase that describes the outcome of a non-empty sweep, such as `failed in 4 of 200 runs`. It is meant to be
-  /// printed after `subject`, and has no final period.
+  /// printed after `sentenceSubject`, and has no final period.
   package var sentence: String {
     let failing = verdicts.failing
     let all = HumanFormat.count(UInt64(runs), "run")

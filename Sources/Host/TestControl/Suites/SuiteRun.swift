@@ -136,9 +136,9 @@ package final class SuiteRun {
       // A mistake in the command line ends the command. It does not make it hang.
       let hasHung = if case .killed = ending { true } else { false }
       let isRejected = if case .ended(.exited(let code)) = ending { Self.usageCodes.contains(code) } else { false }
-      if hasPassed || hasHung || isAlone && !isMisused && !isRejected || faults.hasFaultBegun
-        || !proxyChanges.hosts.isEmpty
-      {
+      let hasRunTest = results?.contains { $0.outcome != .skipped } == true
+      let isUnderTest = isAlone && !isMisused && (hasRunTest || !isRejected)
+      if hasPassed || hasHung || isUnderTest || faults.hasFaultBegun || !proxyChanges.hosts.isEmpty {
         take(.ended(command, hasPassed ? .passed : .failed, message: hasPassed ? "" : message), on: host)
       } else {
         runnerFailure = message

@@ -45,8 +45,8 @@ package struct TestOutput {
   /// Whether a runner other than a TAP producer has shown itself, so that TAP lines are only the output of its tests.
   private var hasOtherRunner = false
   private var isVerboseGo = false
-  /// The number of tests that libtest has announced, until it prints its summary.
-  private var announcedRustTests: Substring?
+  /// Whether libtest or `unittest` has begun, and has not yet printed its summary.
+  private var awaitsSummary = false
   private var hasTests = false
   /// The first reason that Rust or Swift has given for the failure of each test.
   private var reasons: [String: String] = [:]
@@ -72,9 +72,7 @@ package struct TestOutput {
   /// At the end of the output, stands for the results that a TAP plan has announced in vain, or for a run without tests.
   package var missingResults: TestEvent? {
     if hasEmptyRun, !hasTests { return .ended("the command", .skipped, message: "no test ran") }
-    if let count = announcedRustTests {
-      return .ended("the command", .failed, message: "it announced \(count) tests, and ended before their summary")
-    }
+    if awaitsSummary { return .ended("the command", .failed, message: "it ended before the summary of its tests") }
     guard tapResults < plannedResults else { return nil }
     return .ended("the TAP plan", .failed, message: "found \(tapResults) of \(plannedResults) results")
   }
@@ -93,7 +91,10 @@ package struct TestOutput {
       nodePasses = (nodePasses ?? 0) + count
       hasEmptyRun = hasEmptyRun || count == 0
     }
-    if words.count > 2, words[0] == "Ran", words[2].hasPrefix("test") { unitTests = words[1] }
+    if words.count > 2, words[0] == "Ran", words[2].hasPrefix("test") {
+      unitTests = words[1]
+      awaitsSummary = false
+    }
     let isAllSkipped = unitTests.map { line == "OK (skipped=\($0))" } ?? false
     hasEmptyRun = hasEmptyRun || isAllSkipped || Self.emptyRun.matches(line)
     // A synopsis does not say what is wrong.
@@ -112,9 +113,9 @@ package struct TestOutput {
   private mutating func rustEvent(in line: String, _ words: [Substring]) -> TestEvent? {
     let text = words.joined(separator: " ")
     if words.count == 3, words[0] == "running", Int(words[1]) != nil, words[2].hasPrefix("test") {
-      announcedRustTests = words[1]
+      awaitsSummary = true
     }
-    if line.contains("test result: ") { announcedRustTests = nil }
+    if line.contains("test result: ") { awaitsSummary = false }
     if isListingRustFailures, line != "failures:" {
       return .ended(text, .failed, message: reasons.removeValue(forKey: text) ?? "")
     }
@@ -172,7 +173,7 @@ package struct TestOutput {
   }
 
   /// Reads `FAIL: name (class)`, and the `name (class) ... ok` of a verbose run.
-  private func unitTestEvent(_ words: [Substring]) -> TestEvent? {
+  private mutating func unitTestEvent(_ words: [Substring]) -> TestEvent? {
     let hasFailed = ["FAIL:", "ERROR:"].contains(words[0])
     let test = words.dropFirst(hasFailed ? 1 : 0).prefix(2)
     // `unittest` counts a module that it cannot load as a test.
@@ -180,6 +181,7 @@ package struct TestOutput {
       place.hasPrefix("("), place.hasSuffix(")"), !place.contains("_FailedTest")
     else { return nil }
     guard hasFailed || words.suffix(2) == ["...", "ok"] else { return nil }
+    if !hasFailed { awaitsSummary = true }
     return .ended(test.joined(separator: " "), hasFailed ? .failed : .passed, message: "")
   }
 
