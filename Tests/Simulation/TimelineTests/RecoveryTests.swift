@@ -3,6 +3,7 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineTimeline
 import Foundation
+import Synchronization
 import Testing
 
 @Suite("Recovery of generated systems")
@@ -10,11 +11,14 @@ struct GeneratedRecoveryTests {
   /// The number of systems for each of the four properties.
   private static let count = ProcessInfo.processInfo.environment["FAULTLINE_TESTS"] == "all" ? 25_000 : 200
 
-  private func share(_ name: String, where holds: (inout GeneratedSystem) -> Bool) -> Double {
-    let hits = (1...Self.count).count { seed in
-      var system = GeneratedSystem(seed: seed)
-      return holds(&system)
+  private func share(_ name: String, where holds: @Sendable (inout GeneratedSystem) -> Bool) -> Double {
+    let counter = Atomic(0)
+    // On one core, the long suite would wait an hour for these tests.
+    DispatchQueue.concurrentPerform(iterations: Self.count) { index in
+      var system = GeneratedSystem(seed: index + 1)
+      if holds(&system) { counter.add(1, ordering: .relaxed) }
     }
+    let hits = counter.load(ordering: .relaxed)
     print("\(name): \(hits) of \(Self.count)")
     return Double(hits) / Double(Self.count)
   }
