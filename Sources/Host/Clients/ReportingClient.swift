@@ -39,14 +39,16 @@ package final class ReportingClient: Client {
 
   package func advance(on host: HostContext) throws {
     if !isStopped { try poll(on: host) }
-    guard isStopped || host.clock >= stopsAt else { return }
+    let hasExited = !isStopped && process?.end != nil
+    guard isStopped || hasExited || host.clock >= stopsAt else { return }
     deadline = .never
     // Killing the client during an operation would hide a server that never responds.
-    guard isStopped || !open.values.contains(where: { $0.since < stopsAt }) else { return }
+    guard isStopped || hasExited || !open.values.contains(where: { $0.since < stopsAt }) else { return }
     isStopped = true
     process = nil
+    let outcome = Outcome.unknown(hasExited ? "the client exited" : HistoryEvent.runEnded.description)
     for request in exchange(&open, with: [:]).values.map(\.request.rawValue).sorted() {
-      host.outbox.effects.append(.reply(RequestID(request), .unknown(HistoryEvent.runEnded.description)))
+      host.outbox.effects.append(.reply(RequestID(request), outcome))
     }
   }
 

@@ -22,8 +22,8 @@ struct TableArguments: ParsableArguments {
 }
 
 extension ReportArguments {
-  /// Prints the stored results of any campaign, and returns its exit code.
-  fileprivate func show(_ results: ResultSet, _ tables: TableArguments) throws -> Int32 {
+  /// Prints the stored results of any campaign, and throws its exit code unless it passed.
+  fileprivate func show(_ results: ResultSet, _ tables: TableArguments) throws {
     guard try results.kind() == .sweep else {
       guard tables.measures == nil, tables.csv == nil else {
         throw ValidationError(
@@ -31,11 +31,12 @@ extension ReportArguments {
       }
       let report = try HuntReport(results)
       try show(report, in: results.directory)
-      return report.verdict.exitCode
+      guard report.verdict == .pass else { throw ExitCode(report.verdict.exitCode) }
+      return
     }
     let summary = try results.summary()
     try show(results, summary, tables)
-    return summary.exitCode
+    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
   }
 
   func show(_ results: ResultSet, _ summary: SweepSummary, _ tables: TableArguments?) throws {
@@ -84,8 +85,7 @@ struct ResultsCommand: ParsableCommand {
 
   func run() throws {
     try output.markUnfinished()
-    let code = try output.show(ResultSet.open(directory), tables)
-    if code != 0 { throw ExitCode(code) }
+    try output.show(ResultSet.open(directory), tables)
   }
 }
 
@@ -124,7 +124,6 @@ struct MergeCommand: ParsableCommand {
       try ResultSet.open(out, readOnly: false).noteShards(of: directories.map { try ResultSet.open($0) })
       try HuntReport(whole).write(to: out)
     }
-    let code = try output.show(whole, tables)
-    if code != 0 { throw ExitCode(code) }
+    try output.show(whole, tables)
   }
 }

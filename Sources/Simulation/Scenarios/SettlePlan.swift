@@ -27,10 +27,11 @@ extension Scenario {
   /// has yet to start, so tests wait for the nodes instead.
   package var continuesWorkload: Bool {
     guard let workload, !workload.isSuite else { return false }
-    return workload.stop >= .zero + duration && workload.only == nil && !(workload.operations.base is TestRuns)
+    return workload.stop >= .zero + duration && workload.only == nil && !runsTests
   }
 
   package var isSuite: Bool { workload?.isSuite == true }
+  package var runsTests: Bool { workload?.operations.base is TestRuns }
 
   package var eventualChecks: [EventualCheck] {
     expectations.compactMap { if case .eventually(let check) = $0 { check } else { nil } }
@@ -59,7 +60,7 @@ extension Scenario {
   /// Whether the output of tests triggers all faults. Such a test knows its faults, so it shows recovery if it passes
   /// after they have ended. Repeating it without them could only fail.
   package var areFaultsStartedByTests: Bool {
-    workload?.operations.base is TestRuns && !faults.isEmpty
+    runsTests && !faults.isEmpty
       && faults.allSatisfy { fault in
         fault.trigger.map { !$0.nodes.isEmpty && $0.nodes.allSatisfy { $0.index >= cluster.nodes.count } } ?? false
       }

@@ -18,10 +18,11 @@ struct ElectionTests {
     let earlier = raft.begin.leader == nil ? 0 : 1
     return seeds.map { seed in
       var simulation = raft.simulation(of: scenario, seed: seed, digests: false)
-      while simulation.checker.electionsMeasured.count <= earlier,
-        simulation.run(until: .zero + scenario.duration, budget: 16) == .budget
-      {}
-      return simulation.checker.electionsMeasured.dropFirst(earlier).first
+      func decided() -> [ElectionMeter.Election] {
+        simulation.checker.elections.meter.elections(at: simulation.checker.observedAt)
+      }
+      while decided().count <= earlier, simulation.run(until: .zero + scenario.duration, budget: 16) == .budget {}
+      return decided().dropFirst(earlier).first
     }
   }
 

@@ -232,6 +232,48 @@ struct SettleTests {
     expect(try workspace.faultline("hunt", "run.yaml", "--runs", "4"), exits: 2)
   }
 
+  /// A self-reporting client writes to a server that stops responding `hangsAfter` seconds after its start.
+  ///
+  /// - Parameter readOptions: the options with which the client waits for each response.
+  private func hangingServer(hangsAfter: Int, readOptions: String = "", operations: Int = .max) throws -> Workspace
+  {
+    let client = """
+      for ((count = 0; ; count++)); do
+        echo '{"type": "invoke", "f": "put", "key": "k", "value": 1}'
+        [ $count != \(operations) ] || exit 0
+        if { exec 3<>/dev/tcp/n1/6379 && echo set k 1 >&3 && read -r \(readOptions) <&3; } 2>/dev/null
+        then echo '{"type": "ok"}'; else echo '{"type": "info", "error": "no response"}'; fi
+        read -r -t 0.2 <> <(:)
+      done
+      """
+    return try Workspace(
+      """
+      nodes: 1, server: {ready: {port: 6379}, client: {command: bash /scenario/client.sh},
+      command: '(sleep \(hangsAfter); redis-cli client pause 9000000) & \(Self.redis)'}
+      """, "workload: {type: own, clients: 1}", "settle: {within: 10s}",
+      files: ["client.sh": client])
+  }
+
+  @Test(
+    "The end of a run does not hide an operation of a self-reporting client that hangs",
+    arguments: [("", "never ended"), ("-t 3", "the last error was: no response")])
+  func hangAtTheEnd(readOptions: String, message: String) throws {
+    expect(try hangingServer(hangsAfter: 1, readOptions: readOptions).run("duration=2s"), exits: 1, saying: message)
+    expect(try hangingServer(hangsAfter: 1_000, readOptions: readOptions).run("duration=2s"), exits: 0)
+  }
+
+  @Test("A recovery does not excuse a later hang under a self-reporting client")
+  func hangAfterRecovery() throws {
+    let result = try hangingServer(hangsAfter: 35).run("duration=40s", "faults=[{at: 1s, for: 100ms, crash: n1}]")
+    expect(result, exits: 1, saying: "never ended")
+  }
+
+  @Test("A client that exits during an operation shows neither a hang nor a working server")
+  func exitDuringOperation() throws {
+    let workspace = try hangingServer(hangsAfter: 1_000, operations: 3)
+    expect(try workspace.run("duration=2s"), exits: 2, saying: "the client exited")
+  }
+
   @Test("Replicas may converge long after the heal", arguments: [("5m", Int32(0)), ("5s", 1)])
   func lateConvergence(limit: String, status: Int32) throws {
     let workspace = try Workspace(

@@ -5,7 +5,6 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineTimeline
-import FaultlineWorkloads
 
 /// Keeps the workload running until its attempts show that the system has recovered, or that it has missed the
 /// deadline. `Recovery` has the rule.
@@ -48,6 +47,8 @@ final class RecoveryWatch {
   private var watchEnd: UInt64?
   /// The number of failed attempts when the watch last found the system recovered.
   private var failuresWhenRecovered: Int?
+  /// Since when only pending operations have kept the clients from being stopped.
+  private var drainStart: Instant?
   /// Judging takes time in proportion to the attempts, so it waits until the result may have changed.
   private var nextJudgment = (completions: 0, at: Instant.zero)
 
@@ -63,16 +64,15 @@ final class RecoveryWatch {
   private var clients: ArraySlice<ClusterHost> { hosts.dropFirst(hosts[0].cluster.nodes) }
   private var names: [String] { hosts[0].cluster.names }
   private var hasOperations: Bool { scenario.workload.map { !$0.isSuite } ?? false }
-  private var runsTests: Bool { scenario.workload?.operations.base is TestRuns }
+  private var isReported: Bool { hasOperations && scenario.workload?.isGenerated == false }
 
   /// The recovery of the parts of the system that must serve.
   var recovery: Recovery {
     let nodes = context.nodes.filter { !hosts[0].lifecycle.isExcused($0) && !hosts[$0].history.hasFinished }
     let exempt = Set(names.prefix(hosts[0].cluster.nodes)).subtracting(nodes.map { names[$0] })
     // A client without timeouts waits forever on a connection that a power loss has left half-open.
-    let isReported = scenario.workload?.isGenerated == false
-    let stuck = clients.filter { isReported && !WaitAnalysis(hosts).halfOpenConnections(of: $0).isEmpty }.map(
-      \.index)
+    let unbounded = scenario.workload?.isGenerated == false ? clients : []
+    let stuck = unbounded.filter { !WaitAnalysis(hosts).halfOpenConnections(of: $0).isEmpty }.map(\.index)
     let whole = ledger.timeline
     let waiting = Set(whole.attempts.lazy.filter { $0.outcome == nil && stuck.contains($0.client) }.map(\.client))
     let owed = whole.filter { attempt in
@@ -120,6 +120,7 @@ final class RecoveryWatch {
     let now = simulation.now
     let isDue = ledger.completions >= nextJudgment.completions || now >= nextJudgment.at
     guard isDue, ledger.failures != failuresWhenRecovered || !isWatching(simulation) else { return false }
+    let drainStart = exchange(&self.drainStart, with: nil) ?? now
     var recovery = recovery
     let hasEnded = haveClientsEnded(recovery, at: now)
     if needsBaseline(recovery, at: now, hasEnded: hasEnded) {
@@ -133,10 +134,13 @@ final class RecoveryWatch {
     let missing = missingAttempts(in: recovery)
     let gaps = missing > 0 || now < start ? nil : gaps(in: recovery, since: start)
     let windowTime = now - (recovery.lastError?.invoked ?? context.healedAt)
-    let isLongEnough = windowTime >= recovery.minWindowTime || recovery.window.isEmpty || runsTests
-    if hasEnded || gaps?.isEmpty == true && isLongEnough {
-      let needsWatch = start > .zero && !hasEnded && !runsTests && throttledAt == nil
-      if needsWatch, continuesWatch(&simulation) { return false }
+    let isLongEnough = windowTime >= recovery.minWindowTime || recovery.window.isEmpty || scenario.runsTests
+    let isComplete = hasEnded || gaps?.isEmpty == true && isLongEnough
+    let needsWatch = start > .zero && !hasEnded && !scenario.runsTests && throttledAt == nil
+    if isComplete, needsWatch, continuesWatch(&simulation) { return false }
+    // Stopping a self-reporting client kills it, which would hide an operation that hangs.
+    let canStopClients = !isReported || recovery.pending.allSatisfy { $0.invoked > drainStart }
+    if isComplete, canStopClients {
       reportThrottling(recovery)
       return true
     }
@@ -148,12 +152,13 @@ final class RecoveryWatch {
     let isWaiting = isEarly && needed <= 0 && recovery.gaps().allSatisfy(\.isHealthCheck)
     setWaiting(isWaiting, &simulation)
     // A client that paces itself cannot be slowed down, so it is stopped once the wait has become expensive.
-    for client in isWaiting && recovery.window.count > ampleWindow * Self.maxAmpleWindows ? clients : [] {
-      client.stopReporting(in: &simulation)
-    }
+    let isExpensive = isWaiting && recovery.window.count > ampleWindow * Self.maxAmpleWindows
+    for client in isExpensive && canStopClients ? clients : [] { client.stopReporting(in: &simulation) }
+    if isComplete || isExpensive { self.drainStart = drainStart }
     let pause = (now - context.schedule.start) / Self.judgmentsInElapsedTime
     let limits = [start, context.schedule.deadline].filter { $0 > now }
-    nextJudgment = (isWaiting ? .max : ledger.completions + max(1, needed), (limits + [now + pause]).min() ?? now)
+    let completions = isWaiting || isComplete ? .max : ledger.completions + max(1, needed)
+    nextJudgment = (completions, (limits + [now + pause]).min() ?? now)
     return false
   }
 
@@ -172,7 +177,7 @@ final class RecoveryWatch {
 
   private func gaps(in recovery: Recovery, since start: Instant) -> [Recovery.Gap] {
     // Health checks can be minutes apart, and tests are too expensive to repeat.
-    recovery.gaps { $0 == .healthCheck ? max(start, context.schedule.start) : runsTests ? .zero : start }
+    recovery.gaps { $0 == .healthCheck ? max(start, context.schedule.start) : scenario.runsTests ? .zero : start }
   }
 
   private func missingAttempts(in recovery: Recovery) -> Int {
@@ -180,7 +185,7 @@ final class RecoveryWatch {
       hasOperations || context.nodes.contains { hosts[$0].health?.command != nil && hosts[$0].history.hasServed }
     guard hasAttempts else { return 0 }
     // One test is many requests, and fails at the first that goes wrong.
-    if runsTests { return recovery.missingAttempts(atLeast: 1) }
+    if scenario.runsTests { return recovery.missingAttempts(atLeast: 1) }
     let needsWindow = context.hadFaults || recovery.lastError != nil
     return recovery.missingAttempts(
       atLeast: max(scenario.settle.sampleSize, needsWindow ? Recovery.minAttempts : 1))
@@ -193,7 +198,6 @@ final class RecoveryWatch {
       let tests = ledger.timeline.attempts.filter { $0.origin == .workload }
       if tests.contains(where: { $0.isServed && $0.ended > context.healedAt }) { return true }
     }
-    let isReported = hasOperations && scenario.workload?.isGenerated == false
     if isReported, !clients.contains(where: { $0.reportingClient?.isRunning ?? true }) { return true }
     let timeline = ledger.timeline.filter { !hasOperations || $0.origin != .healthCheck }
     let idleTime = now - max(context.healedAt, timeline.attempts.last?.ended ?? .zero)
@@ -219,7 +223,7 @@ final class RecoveryWatch {
     let wanted = max(Self.errorsInBaseline / errorRate, Double(ledger.completions))
     let size = Self.sampleSizes.first { Double($0) >= wanted } ?? Self.sampleSizes[Self.sampleSizes.count - 1]
     // The tests of a suite start their faults themselves, so there is no run without them.
-    let isComparable = scenario.workload?.isSuite != true && !runsTests
+    let isComparable = scenario.workload?.isSuite != true && !scenario.runsTests
     let isDead = !recovery.isPartial && recovery.diagnosis?.lastSuccess != nil
     var baseline: (tolerance: Tolerance, unserved: [Subject])?
     if isComparable, !context.hadFaults {
@@ -241,7 +245,7 @@ final class RecoveryWatch {
         "no \(subject.phrase(names)) succeeded in \(HumanFormat.count(UInt64(attempts.count), "attempt"))"
       return failure(detail, attempts[attempts.count - 1], alternativeCause: SettleReport.Failure.neverWorked)
     }
-    let deadline = runsTests ? context.healedAt : context.schedule.deadline
+    let deadline = scenario.runsTests ? context.healedAt : context.schedule.deadline
     if let error = recovery.lastError ?? recovery.failing.first?.lastFailure, error.invoked >= deadline,
       let diagnosis = recovery.diagnosis
     {

@@ -4,7 +4,6 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineTimeline
-import FaultlineWorkloads
 
 typealias MachineSimulation = Simulation<MachineProgram, MachineChecker>
 
@@ -179,7 +178,7 @@ final class RunPhases {
       return true
     }
     // Analyze now, because the timeout kills a hung test and closes its connections.
-    if workload.operations.base is TestRuns, clientWaits.isEmpty, now - oldest.invoked >= workload.timeout / 2 {
+    if scenario.runsTests, clientWaits.isEmpty, now - oldest.invoked >= workload.timeout / 2 {
       let analysis = WaitAnalysis(hosts)
       clientWaits =
         analysis.halfOpen.isEmpty ? [analysis.describe(hosts[oldest.client])].compactMap(\.self) : analysis.halfOpen
@@ -241,14 +240,14 @@ final class RunPhases {
     // A worker that exits by design must restart as it does in the baseline run.
     backOffRestarts(&simulation, failures.isEmpty ? retrySchedule(from: now) : context.schedule)
     guard failures.isEmpty || isOver(for: failures, context, at: now) else {
-      if !runsTests, checksRecovery { simulation.resumeWorkload() }
+      if !scenario.runsTests, checksRecovery { simulation.resumeWorkload() }
       return false
     }
     // The operations may fail for another reason than the node, and an accepted finding must not hide that.
-    let isRunningCluster =
-      reader != nil && !runsTests && failures.allSatisfy { hosts[$0.node].context.network.stack.acceptsConnections }
+    let areListening = failures.allSatisfy { hosts[$0.node].context.network.stack.acceptsConnections }
+    let isRunningCluster = reader != nil && !scenario.runsTests && areListening
     if failures.isEmpty || isRunningCluster, checksRecovery {
-      guard !runsTests || now >= end else { return false }
+      guard !scenario.runsTests || now >= end else { return false }
       guard watch.isDecided(&simulation, coverageSince: end) else {
         simulation.resumeWorkload()
         return false
@@ -258,8 +257,6 @@ final class RunPhases {
     report(failures)
     return true
   }
-
-  private var runsTests: Bool { scenario.workload?.operations.base is TestRuns }
 
   private func stopWorkload(_ simulation: inout MachineSimulation) {
     simulation.stopWorkload()
@@ -274,7 +271,7 @@ final class RunPhases {
     for host in context.nodes.map({ hosts[$0] }) {
       // A readiness command may test for a role that a failover changes, so a client's request is the better check.
       let hasRoles = host.program.leader != nil || host.values.latest[ValueName.role] != nil
-      guard !hasClients || !hasRoles && (runsTests || !used.contains(host.name)) else { continue }
+      guard !hasClients || !hasRoles && (scenario.runsTests || !used.contains(host.name)) else { continue }
       guard host.server?.repeatReadinessCheck() == true else { continue }
       ledger.report.hasCheckedReadiness = true
       simulation.wake(host.index)

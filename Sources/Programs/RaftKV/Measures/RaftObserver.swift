@@ -15,7 +15,7 @@ package struct RaftObserver: Checker {
   /// Nil unless the members can change or the scenario evaluates the group.
   var groupObserver: Boxed<GroupObserver>?
   /// When the last step was observed.
-  private(set) var observedAt = Instant.zero
+  package private(set) var observedAt = Instant.zero
   /// The number of lease reads that found no valid lease, summed over all earlier incarnations.
   private var lapsedLeases: UInt64 = 0
   /// The same number for the current incarnation of each server. Updated only when the server's role, term or data
@@ -102,9 +102,6 @@ package struct RaftObserver: Checker {
   package var isViolated: Bool { checker.isViolated }
 
   package var violations: [Violation] { checker.violations }
-
-  /// The elections that have been decided so far.
-  package var electionsMeasured: [ElectionMeter.Election] { elections.meter.elections(at: observedAt) }
 
   /// Returns the total number of lease reads that reached a leader without a valid lease.
   ///
