@@ -33,7 +33,7 @@ package struct ElectionTrial: Sendable {
     while true {
       // Running up to 15 events too many costs less than checking after each event.
       let stop = simulation.run(until: end, budget: 16)
-      let elections = simulation.checker.electionsMeasured
+      let elections = simulation.checker.elections.meter.elections(at: simulation.checker.observedAt)
       if stop != .budget || elections.count > number {
         return Outcome(
           election: elections.count > number ? elections[number] : nil,
