@@ -35,16 +35,9 @@ package struct FuzzJob: Codable, Sendable {
   var budget = Run.defaultBudget
   var costLimit: CostLimit?
 
-  init(number: Int, point: Int, _ recipe: Recipe, seed: UInt64) {
-    self.number = number
-    self.point = point
-    self.recipe = recipe
-    self.seed = seed
-  }
-
   /// Returns the job of the run without faults at the first sweep point.
   package static func baseline(isGuided: Bool) -> FuzzJob {
-    var job = FuzzJob(number: 0, point: 0, .baseline, seed: 0)
+    var job = FuzzJob(number: 0, point: 0, recipe: .baseline, seed: 0)
     job.knowledge = isGuided ? Knowledge() : nil
     return job
   }
@@ -72,7 +65,7 @@ package struct FuzzJob: Codable, Sendable {
 
   /// Returns a job whose schedule is close to `trial`. Each `index` gives another schedule.
   package static func nearby(_ trial: StoredTrial, index: Int, budget: UInt64) -> FuzzJob {
-    var job = FuzzJob(number: 0, point: 0, .nearby(trial, widensTriggers: false), seed: UInt64(index))
+    var job = FuzzJob(number: 0, point: 0, recipe: .nearby(trial, widensTriggers: false), seed: UInt64(index))
     job.budget = budget
     return job
   }

@@ -45,7 +45,7 @@ package struct Recheck: Sendable {
     let widensTriggers = finished >= Self.runsToTestTriggers && !triggersFire
     let recipe: FuzzJob.Recipe =
       started < schedules.count ? .replay(trial) : .nearby(trial, widensTriggers: widensTriggers)
-    var job = FuzzJob(number: number, point: point, recipe, seed: UInt64(number))
+    var job = FuzzJob(number: number, point: point, recipe: recipe, seed: UInt64(number))
     job.recheck = id
     started += 1
     return job

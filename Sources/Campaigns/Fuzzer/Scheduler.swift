@@ -107,10 +107,10 @@ package struct Scheduler {
     lastStage = stage
     if stage == .survey {
       let run = survey.removeFirst()
-      return FuzzJob(number: number, point: run.point, .survey(run), seed: 0)
+      return FuzzJob(number: number, point: run.point, recipe: .survey(run), seed: 0)
     }
     let recipe = entry.map(FuzzJob.Recipe.mutation) ?? (stage == .random ? .random : .episodes)
-    var job = FuzzJob(number: number, point: point, recipe, seed: draws.word())
+    var job = FuzzJob(number: number, point: point, recipe: recipe, seed: draws.word())
     job.knowledge = corpora == nil ? nil : corpus.knowledge
     // A bug of the first start would otherwise end most runs.
     job.isStartDurable = !draws.happens(.freshStart)

@@ -199,9 +199,9 @@ package struct Survey {
   }
 
   /// Builds a row about the cluster. `build` adds faults at times that count from `start`.
-  private func row(_ name: String, isStartDurable: Bool = true, _ build: (inout HuntTrial) -> Void) -> Row {
+  private func row(_ name: String, _ build: (inout HuntTrial) -> Void) -> Row {
     var trial = HuntTrial()
-    trial.setup.isStartDurable = isStartDurable
+    trial.setup.isStartDurable = true
     build(&trial)
     trial.faults = trial.faults.map { $0.delayed(by: start) }
     if let end = trial.faults.map(\.ends).max(), end > point.window.upperBound { trial.setup.windowEnd = end }
@@ -221,8 +221,12 @@ package struct Survey {
       rows.append(row("partition of \(target)") { $0.add(partition, at: .zero, for: half) })
     }
     if let restartOfAll {
-      rows.append(
-        row("restart of all nodes", isStartDurable: false) { $0.add(restartOfAll, at: half, for: downtime) })
+      var restart = row("restart of all nodes") { $0.add(restartOfAll, at: half, for: downtime) }
+      restart.trial.setup.isStartDurable = false
+      rows.append(restart)
+      // Some servers recover only while they are left alone.
+      restart.trial.setup.clientsStop = nil
+      rows.append((restart.subject, "\(restart.name) under load", restart.trial))
     }
     if point.space.isSingleNode, restartKind == .power, point.kinds.contains(.disk) {
       rows += source.busiestFiles.map(powerLoss(beforeSyncOf:))

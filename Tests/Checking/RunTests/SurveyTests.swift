@@ -33,9 +33,10 @@ struct SurveyTests {
     let hunt = PlannedHunt(try redis("nodes: 3", Self.actions))
     let (first, second) = ("run “a” on n1", "run “b” on n2")
     let expected = [
-      first, second, "partition of one node", "restart of all nodes", "restart of the only informed voter",
-      "\(first), then a restart", "\(second), then a restart", "\(first), under a partition",
-      "\(second), under a partition", "\(first), then \(second)", "\(second), then \(first)",
+      first, second, "partition of one node", "restart of all nodes", "restart of all nodes under load",
+      "restart of the only informed voter", "\(first), then a restart", "\(second), then a restart",
+      "\(first), under a partition", "\(second), under a partition", "\(first), then \(second)",
+      "\(second), then \(first)",
     ]
     #expect(hunt.survey.map(\.name) == expected.map { "cluster: \($0)" })
     #expect(try expected.allSatisfy { try hunt.scenario(of: $0).validated != nil })

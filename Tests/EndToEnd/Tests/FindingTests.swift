@@ -54,7 +54,7 @@ private final class Project {
 struct FindingTests {
   private let lock = "exit-1-another-instance-holds-lock"
   /// Enough runs to finish the survey, without which a hunt does not pass.
-  private let surveyRuns = 4
+  private let surveyRuns = 6
 
   @Test(
     "Three bugs are three findings. With two accepted, the hunt fails only for the third, and passes after its fix",

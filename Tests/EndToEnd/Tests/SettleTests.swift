@@ -322,6 +322,24 @@ struct SettleTests {
     expect(try workspace.faultline("hunt", "run.yaml", "--runs=2", "--set=settle.skip=service-recovers"), exits: 0)
   }
 
+  @Test("A server that recovers from a restart only while its clients are idle does not pass the survey")
+  func recoveryWithoutLoad() throws {
+    let rejectWritesUntilIdle = """
+      (sleep 0.1; redis-cli config set min-replicas-to-write 1;
+      while sleep 3; redis-cli info errorstats | grep NOREPLICAS; do redis-cli config resetstat; done;
+      redis-cli config set min-replicas-to-write 0) & :
+      """.replacing("\n", with: " ")
+    func survey(onRestart: String) throws -> Tool.ProcessResult {
+      let workspace = try Workspace(
+        Self.cluster(onRestart: onRestart, client: "{builtin: redis}"), Self.workload, "settle: {within: 10s}",
+        "hunt: {without: [power, disk]}")
+      return try workspace.faultline(
+        "hunt", "run.yaml", "--set=duration=20s", "--stages=survey", "--shrink=1ms", "--no-report")
+    }
+    expect(try survey(onRestart: rejectWritesUntilIdle), exits: 1, saying: "restart of all nodes under load")
+    expect(try survey(onRestart: ":"), exits: 0, saying: "2 of 2 rows passed")
+  }
+
   @Test("A hunt without any failover is inconclusive, unless the scenario opts out", .slow)
   func failover() throws {
     let workspace = try Workspace(
