@@ -25,6 +25,7 @@ package struct DataText {
       let data = FileManager.default.contents(atPath: displayPath),
       let text = String(validating: data, as: UTF8.self)
     else { throw field.error("\(displayPath): cannot read the file; expected UTF-8 text of at most 256 MiB") }
+    InputFiles.note(displayPath)
     // Grant access to the file, because derived scenarios reference it too.
     _ = try field.hostPath()
     var digest = Digest()

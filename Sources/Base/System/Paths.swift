@@ -161,6 +161,9 @@ extension String {
     utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
   }
 
+  /// The directory that contains this absolute path.
+  package var parentPath: String { "/" + pathParts.dropLast().joined(separator: "/") }
+
   /// Whether this path equals `directory` or is inside it.
   package func isWithin(_ directory: String) -> Bool {
     guard utf8.starts(with: directory.utf8) else { return self == directory }

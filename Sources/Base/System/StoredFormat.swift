@@ -4,7 +4,7 @@
 /// damage. docs/reference/stored-data.md lists the formats.
 package struct StoredFormat: Sendable {
   /// Data whose version is later than the one that this build writes. It must be left untouched.
-  package struct TooNew: Error, Equatable, CustomStringConvertible {
+  package struct TooNew: Error, Hashable, CustomStringConvertible {
     package let description: String
   }
 
@@ -23,7 +23,8 @@ package struct StoredFormat: Sendable {
     let version: Int = declared ?? 1
     guard version <= current else {
       throw TooNew(
-        description: "\(path): a newer Faultline wrote this \(name), in format version \(version), but this one reads "
+        description:
+          "\(path): a newer Faultline wrote this \(name), in format version \(version), but this one reads "
           + "versions up to \(current); upgrade Faultline. Nothing was changed.")
     }
     return version

@@ -110,6 +110,8 @@ package struct RunJob: WorkerJob {
       if options.diagnoses { result = try result.diagnosed(while: goesOn) }
     } catch {
       if let streamed, Interruption.isRequested {
+        // Without its record, the log is only kept for longer.
+        try? streamed.keep()
         Terminal.log("The output up to the interruption was saved to \(streamed.path).\n")
       } else {
         streamed?.remove()

@@ -1,11 +1,13 @@
 import FaultlineOutcomes
 import FaultlineSQL
+import FaultlineSystem
 
 /// The SQLite schema of sweep results, documented in `docs/reference/campaigns.md`.
 enum ResultSchema {
   /// The SQLite application ID (`FLTR`), which distinguishes result sets from other databases.
   static let applicationID = 0x464C_5452
-  static let format = 1
+  /// Version 2 added `EarlierRuns`, and moved the state of a hunt's search into one field of its records.
+  static let format: StoredFormat = StoredFormat("result store", current: 2)
 
   static let tables = """
     CREATE TABLE info (
@@ -98,9 +100,15 @@ enum ResultSchema {
     }
   }
 
+  /// Marks a store as one of the present version, before something is added that an older Faultline would misread.
+  /// The data of all versions so far is valid as it is.
+  static func upgrade(_ database: Database) throws {
+    try database.execute("PRAGMA user_version = \(format.current)")
+  }
+
   static func create(_ database: Database, kind: ResultSet.Kind) throws {
     try database.execute("PRAGMA application_id = \(applicationID)")
-    try database.execute("PRAGMA user_version = \(format)")
+    try upgrade(database)
     try database.execute(tables)
     guard kind != .sweep else { return }
     try database.execute(trials)
@@ -203,17 +211,21 @@ extension ResultSchema {
         """)
       if let found { return found }
     }
-    // A trigger or a changed constraint could undo what a campaign writes.
-    let foreign = "SELECT name FROM sqlite_master WHERE instr(?, sql || ';') = 0"
+    // A trigger or a changed constraint could undo what a campaign writes. The user's indexes, views and tables cannot.
+    let own = (contents.map(\.table) + ["trials"]).map { "'\($0)'" }.joined(separator: ", ")
+    let foreign = """
+      SELECT name FROM sqlite_master
+      WHERE (lower(type) = 'trigger' OR lower(name) IN (\(own))) AND instr(?, sql || ';') = 0
+      """
     if let name = try database.first(String.self, foreign, [Self.tables + trials]) {
-      return "found another definition of '\(name)'; expected only the tables that Faultline creates"
+      return "found another definition of '\(name)'; expected Faultline's tables as it creates them, and no trigger"
     }
     let gaps = "SELECT set_id FROM points GROUP BY set_id HAVING min(point) <> 0 OR max(point) <> count(*) - 1"
     if try database.first(Int64.self, gaps) != nil {
       return "grid points are missing; expected consecutive numbers from 0"
     }
-    return try database.map("PRAGMA foreign_key_check") { row in
-      "a row of \(row[0] as String) references a missing row of \(row[2] as String) (foreign key violation)"
-    }.first
+    return try database.map("PRAGMA foreign_key_check") { ($0[0] as String, $0[2] as String) }
+      .first { own.contains("'\($0.0)'") }
+      .map { "a row of \($0) references a missing row of \($1) (foreign key violation)" }
   }
 }

@@ -6,9 +6,11 @@ import Foundation
 /// `expectations.csv`, `marks.csv` and `costs.csv`. For the same seeds, every file except `costs.csv` is
 /// byte-identical regardless of the host and the number of shards.
 extension ResultSet {
+  package static let exportedNames: [String] = ["runs.csv"] + lists.map(\.file)
+
   /// Streams the CSV files by calling `take` with a file name and the next chunk of its lines.
   package func export(_ take: (String, [UInt8]) throws(ResultError) -> Void) throws(ResultError) {
-    let sets = try sets()
+    let sets = try allSets()
     let columns = try read { database in
       try database.map("SELECT name, max(unit) FROM measures GROUP BY name ORDER BY name") {
         Columns(name: $0[0], unit: $0[1])

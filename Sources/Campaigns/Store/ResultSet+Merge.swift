@@ -7,16 +7,14 @@ extension ResultSet {
   /// - Parameters:
   ///   - replaces: whether the shards began as copies of the results in `directory`, and now replace them.
   ///   - note: called with warnings that do not stop the merge.
-  /// - Throws: `ResultError` if a directory holds no valid result set, if two sets ran different contents or versions of a
+  /// - Throws: `ResultError` if two sets ran different contents or versions of a
   ///   scenario, or if two sets contain the same seed.
   package static func merge(
-    _ directories: [String], into directory: String, replaces: Bool = false, note: (String) -> Void = { _ in }
+    _ parts: [ResultSet], into directory: String, replaces: Bool = false, note: (String) -> Void = { _ in }
   ) throws(ResultError) -> ResultSet {
     guard replaces || !exists(in: directory) else {
       throw .bad(path: directory, "already contains results; choose another output directory")
     }
-    var parts: [ResultSet] = []
-    for directory in directories { parts.append(try open(directory)) }
     let kind = try parts.first?.kind() ?? .sweep
     for part in parts where try part.kind() != kind {
       throw .bad(
@@ -45,10 +43,10 @@ extension ResultSet {
   }
 
   private func take(_ part: ResultSet, allowsCopies: Bool, note: (String) -> Void) throws(ResultError) {
-    for (sourceID, set) in try part.sets() {
+    for (sourceID, set) in try part.allSets() {
       let targetID: Int64
       var seeds = try part.read { try Self.seeds(of: set, $0) }
-      if let (id, found) = try sets().first(where: { $0.set.scenario == set.scenario }) {
+      if let (id, found) = try allSets().first(where: { $0.set.scenario == set.scenario }) {
         var sameBuild = set
         sameBuild.build = found.build
         if let reason = sameBuild.difference(from: found) {

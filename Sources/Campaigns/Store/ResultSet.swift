@@ -50,7 +50,19 @@ package struct ResultSet: Sendable {
     } else {
       try set.check()
     }
-    guard case let found = try set.kind(), found != kind else { return set }
+    try set.require(kind)
+    return set
+  }
+
+  /// Throws if a directory has the results of another command or of a newer version. Damage is not detected.
+  package static func check(_ kind: Kind, in directory: String) throws(ResultError) {
+    guard StoreHeader(path(in: directory)) != nil else { return }
+    let set = ResultSet(directory: directory, file: try connect(path(in: directory), readOnly: true))
+    if (try? set.kind()) != nil { try set.require(kind) }
+  }
+
+  private func require(_ kind: Kind) throws(ResultError) {
+    guard case let found = try self.kind(), found != kind else { return }
     throw .bad(path: directory, "contains the results of `\(found.rawValue)`; choose another directory with --out")
   }
 
@@ -62,8 +74,15 @@ package struct ResultSet: Sendable {
     }
   }
 
-  /// Deletes the result set in a directory, even if it is damaged.
+  /// Deletes the result set in a directory, even if it is damaged. Throws if its header does not show that Faultline
+  /// wrote it, or shows a newer version.
   package static func remove(in directory: String) throws(ResultError) {
+    if exists(in: directory) {
+      guard let header = StoreHeader(path(in: directory)) else {
+        throw .bad(path: path(in: directory), "is not a Faultline database, so it is not replaced; move it away")
+      }
+      try header.check(path(in: directory))
+    }
     try remove([""] + journalSuffixes, in: directory)
   }
 
@@ -102,6 +121,7 @@ package struct ResultSet: Sendable {
     if ConfinedPath(path + "-journal").contents()?.suffix(superJournalMark.count) == superJournalMark {
       throw .bad(path: path + "-journal", "names another file; expected a journal that Faultline wrote")
     }
+    try StoreHeader(path)?.check(path)
     // A sweep that was killed may have left a journal. Rolling it back requires write access.
     let readOnly = readOnly && !FileManager.default.fileExists(atPath: path + "-journal")
     do {
@@ -120,19 +140,6 @@ package struct ResultSet: Sendable {
   private func check() throws(ResultError) {
     guard try !read(Self.isEmpty) else {
       throw .bad(path: path, "is an empty file; expected the results of a sweep")
-    }
-    let found = try read { database in
-      (
-        id: try database.first(Int.self, "PRAGMA application_id") ?? 0,
-        format: try database.first(Int.self, "PRAGMA user_version") ?? 0
-      )
-    }
-    guard found.id == ResultSchema.applicationID else {
-      throw .bad(path: path, "is not a Faultline database; expected the results of a sweep")
-    }
-    guard found.format == ResultSchema.format else {
-      throw .bad(
-        path: path, "has format \(found.format); expected \(ResultSchema.format), which this version reads")
     }
     let damage = try read { database -> String? in
       // `quick_check` would trust the indexes, and with them the uniqueness of keys.
@@ -243,13 +250,14 @@ extension ResultSet {
   /// keep its own despite what was written.
   private func verified(_ id: Int64, holds plan: PlannedSet) throws(ResultError) -> Int64 {
     let stored = try sets().map(\.set).filter { $0.scenario == plan.scenario }
-    guard stored.map(\.points) == [plan.points] else {
+    guard stored.map({ $0.points.map(\.command) }) == [plan.points.compactMap(\.command.asOwnCommand)] else {
       throw .bad(path: path, "is damaged: found other commands for '\(plan.scenario)'; expected those just written")
     }
     return id
   }
 
   static func insert(_ plan: PlannedSet, _ database: Database) throws -> Int64 {
+    try ResultSchema.upgrade(database)
     try database.execute(
       """
       INSERT INTO sets (scenario, path, text, version, build, first_seed, last_seed) VALUES (?, ?, ?, ?, ?, ?, ?)
@@ -268,6 +276,11 @@ extension ResultSet {
 
   /// Returns the database ID and stored plan of every scenario, sorted by scenario name.
   package func sets() throws(ResultError) -> [(id: Int64, set: PlannedSet)] {
+    try allSets().filter { !$0.set.scenario.contains(EarlierRuns.separator) }
+  }
+
+  /// Returns the same, and also the sets of `EarlierRuns`.
+  func allSets() throws(ResultError) -> [(id: Int64, set: PlannedSet)] {
     try read { database in
       try database.map(
         "SELECT id, scenario, path, text, version, build, first_seed, last_seed FROM sets ORDER BY scenario"
@@ -275,11 +288,11 @@ extension ResultSet {
         let id: Int64 = row[0]
         let points = try database.map(
           "SELECT settings, command FROM points WHERE set_id = ? ORDER BY point", [id]
-        ) { PlannedSet.Point(settings: $0[0], command: $0[1]) }
-        if let invalid = points.first(where: { !$0.command.isOwnCommand }) {
-          throw DatabaseError(
-            damage: "found the invalid replay command \(invalid.command); if an executable with another name wrote "
-              + "these results, read them with that one")
+        ) { point in
+          guard let command = (point[1] as String).asOwnCommand else {
+            throw DatabaseError(damage: "found the invalid replay command \(point[1] as String)")
+          }
+          return PlannedSet.Point(settings: point[0], command: command)
         }
         let low: Int64 = row[6]
         let high: Int64 = row[7]
@@ -482,9 +495,12 @@ extension ResultSet {
     return checksum(of: json) + String(decoding: json, as: UTF8.self)
   }
 
-  private static func decoded<Value: Decodable>(_ text: String, _ what: String) throws -> Value {
+  private static func decoded<Entry: Decodable, Value>(
+    _ text: String, _ what: String, _ convert: (Entry) throws -> Value
+  ) throws -> Value {
     let json = Data(text.utf8.dropFirst(checksumLength))
-    guard text.hasPrefix(checksum(of: json)), let value = try? JSONDecoder().decode(Value.self, from: json) else {
+    guard text.hasPrefix(checksum(of: json)), let value = try? convert(JSONDecoder().decode(Entry.self, from: json))
+    else {
       throw DatabaseError(damage: "\(what) cannot be read")
     }
     return value
@@ -497,16 +513,16 @@ extension ResultSet {
   }
 
   /// Returns the records of a scenario's runs, ordered by number.
-  package func trials<Record: Decodable>(_: Record.Type, of scenario: String) throws(ResultError) -> [(
-    number: Int, sentence: String, record: Record
-  )] {
+  package func trials<Entry: Decodable, Record>(of scenario: String, _ convert: (Entry) throws -> Record)
+    throws(ResultError) -> [(number: Int, point: Int, sentence: String, record: Record)]
+  {
     try read { database in
       try database.map(
         """
-        SELECT seed, sentence, record FROM runs JOIN sets ON sets.id = set_id LEFT JOIN trials ON run = runs.id
+        SELECT seed, point, sentence, record FROM runs JOIN sets ON sets.id = set_id LEFT JOIN trials ON run = runs.id
         WHERE scenario = ? ORDER BY seed
         """, [scenario]
-      ) { ($0[0], $0[1], try Self.decoded($0[2], "the record of run \($0[0] as Int)")) }
+      ) { ($0[0], $0[1], $0[2], try Self.decoded($0[3], "the record of run \($0[0] as Int)", convert)) }
     }
   }
 
@@ -520,13 +536,13 @@ extension ResultSet {
   }
 
   /// Returns the notes of a category, for one scenario or for all.
-  package func notes<Note: Decodable>(_: Note.Type, _ category: String, of scenario: String?) throws(ResultError)
-    -> [Note]
-  {
+  package func notes<Entry: Decodable, Note>(
+    _ category: String, of scenario: String?, _ convert: (Entry) throws -> Note
+  ) throws(ResultError) -> [Note] {
     let prefix = "note \(category) " + (scenario.map { $0 + " " } ?? "")
     return try read { database in
       try database.map("SELECT name, value FROM info WHERE instr(name, ?) = 1 ORDER BY name", [prefix]) {
-        try Self.decoded($0[1], "the \($0[0] as String)")
+        try Self.decoded($0[1], "the \($0[0] as String)", convert)
       }
     }
   }

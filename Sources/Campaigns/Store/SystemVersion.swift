@@ -6,8 +6,8 @@ import Foundation
 ///
 /// Inputs are added as runs access more files. Paths are relative to the scenario's directory, except for installed
 /// software.
-package struct SystemVersion: Equatable, Sendable, Codable {
-  package struct Listing: Equatable, Sendable, Codable {
+package struct SystemVersion: Equatable, Sendable {
+  package struct Listing: Equatable, Sendable {
     package let names: Set<String>
     /// The names of the files that Faultline commands write. These files are ignored when directory listings are
     /// compared.
@@ -63,7 +63,7 @@ package struct SystemVersion: Equatable, Sendable, Codable {
 }
 
 extension ResultSet {
-  private static func versionKey(_ scenario: String) -> String { "inputs of \(scenario)" }
+  static func versionKey(_ scenario: String) -> String { "inputs of \(scenario)" }
 
   /// Returns the stored version of a scenario's system under test, or nil if none is stored. Scenarios without real
   /// processes have no stored version.
@@ -72,7 +72,7 @@ extension ResultSet {
       let text = try database.first(
         String.self, "SELECT value FROM info WHERE name = ?", [Self.versionKey(scenario)])
       guard let text else { return nil }
-      guard let version = try? JSONDecoder().decode(SystemVersion.self, from: Data(text.utf8)) else {
+      guard let version = try? JSONDecoder().decode(InputsRecord.self, from: Data(text.utf8)).version else {
         throw DatabaseError(damage: "the list of input files cannot be read")
       }
       return version
@@ -83,7 +83,7 @@ extension ResultSet {
     try write { database in
       let encoder = JSONEncoder()
       encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-      let text = String(decoding: try encoder.encode(version), as: UTF8.self)
+      let text = String(decoding: try encoder.encode(InputsRecord(version)), as: UTF8.self)
       try database.execute("INSERT OR REPLACE INTO info VALUES (?, ?)", [Self.versionKey(scenario), text])
     }
   }

@@ -2,6 +2,7 @@ import FaultlineConsole
 import FaultlineExecutor
 import FaultlineProcesses
 import FaultlineStore
+import FaultlineText
 import Foundation
 
 /// The options that all campaigns share.
@@ -65,11 +66,12 @@ final class CampaignStore {
     results = try ResultSet.openOrCreate(options.directory, kind: kind)
   }
 
-  /// Registers a scenario, and discards the runs that come from another version of it or of its programs.
+  /// Registers a scenario, and discards the runs that come from another version of it or of its programs. Those of
+  /// another Faultline become `EarlierRuns`.
   ///
   /// - Parameters:
   ///   - replacesPlan: whether another scenario of the same name is an earlier version. Otherwise it is an error.
-  ///   - willDiscard: called before runs are discarded.
+  ///   - willDiscard: called before runs stop counting.
   /// - Returns: the scenario's ID in the store.
   func enter(
     _ plan: PlannedSet, _ system: SystemUnderTest?, replacesPlan: Bool = false, willDiscard: () throws -> Void = {}
@@ -79,8 +81,16 @@ final class CampaignStore {
     let isOtherPlan = stored?.difference(from: plan) != nil
     // This throws the error that names the difference.
     if isOtherPlan, !replacesPlan { return try results.enter(plan) }
+    if let stored, (stored.version, stored.build) != (plan.version, plan.build) {
+      Terminal.log(
+        "Another build of Faultline (\(stored.version.sanitizedLine)) made the runs of '\(plan.scenario)' in "
+          + "\(options.directory). They are kept, but do not count.\n")
+      try willDiscard()
+      try EarlierRuns(of: plan.scenario, in: results).addPresentRuns(of: stored.version)
+      return try enter(plan, system)
+    }
     var change = try results.version(of: plan.scenario).flatMap { system?.resume(from: $0) }
-    if isOtherPlan { change = change ?? "The scenario, an option, the baseline run or Faultline has changed" }
+    if isOtherPlan { change = change ?? "The scenario, an option or the baseline run has changed" }
     if let change {
       Terminal.log("\(change), so the results of '\(plan.scenario)' in \(options.directory) are discarded.\n")
       try willDiscard()
@@ -94,9 +104,6 @@ final class CampaignStore {
     systems[set] = (plan.scenario, system)
     return set
   }
-
-  /// Removes the reports of the stored results, which are about to change.
-  func removeReports(_ names: [String]) { for name in names { unlink("\(options.directory)/\(name)") } }
 
   func add(_ row: ResultSet.Finished, accesses used: [FileAccess]) throws {
     accesses[row.set, default: []] += used

@@ -7,6 +7,8 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineStore
+import FaultlineSystem
 import FaultlineText
 import FaultlineTriage
 
@@ -34,6 +36,7 @@ package struct Hunt {
 
   /// Runs the hunt. Throws `Interrupted` after Ctrl-C.
   package func run(_ options: CampaignOptions, _ findings: FindingOptions) throws -> HuntReport {
+    if runs == 0, !options.isFresh, let report = try reportOfOtherBuild(in: options.directory) { return report }
     let campaign = try TrialCampaign(.hunt, files, options, findings)
     var searches: [HuntSearch] = []
     for (index, target) in targets.enumerated() {
@@ -58,6 +61,28 @@ package struct Hunt {
       }
     }
     return try campaign.finish(searches.map(\.trials.stored.ledger.scenario))
+  }
+
+  /// Returns the stored report if another build of Faultline made the runs, and changes nothing. It cannot pass.
+  private func reportOfOtherBuild(in directory: String) throws -> HuntReport? {
+    guard ResultSet.exists(in: directory) else { return nil }
+    let results = try ResultSet.open(directory)
+    let names = files.map(\.scenario.name)
+    let others = try results.sets().map(\.set).filter { names.contains($0.scenario) && !$0.isTrialOfThisBuild }
+    guard try results.kind() == .hunt, !others.isEmpty else { return nil }
+
+    let stored = try HuntReport(results)
+    let reason =
+      "Another build of Faultline (\(others[0].version)) made these runs, so they do not count, and nothing was "
+      + "changed. Run the hunt without `--runs 0`."
+    let scenarios = files.map { file in
+      var report =
+        stored.scenarios.first { $0.name == file.scenario.name } ?? .init(name: file.scenario.name, path: file.path)
+      report.inconclusiveReasons.append(reason)
+      report.verdict = min(report.verdict, .inconclusive)
+      return report
+    }
+    return HuntReport(command: stored.command, version: stored.version, scenarios: scenarios)
   }
 }
 
@@ -331,10 +356,11 @@ private final class HuntSearch: Strategy {
       let reason = " Function coverage is unavailable, because it requires native executables with symbols."
       return (behaviors + (fuzzer.isGuided ? reason : ""), nil)
     }
-    let path = "\(options.directory)/unreached-\(target.file.scenario.name).txt"
-    try OutputFile.write(lines.utf8, to: path)
+    let list = trials.campaign.outputFiles[CampaignFiles.unreachedName(of: target.file.scenario.name)]
+    try list.write(lines.utf8)
     return (
-      behaviors, lines.isEmpty ? nil : "Functions that were never called: \(counts.listed). \(path) lists them."
+      behaviors,
+      lines.isEmpty ? nil : "Functions that were never called: \(counts.listed). \(list.path) lists them."
     )
   }
 }

@@ -68,8 +68,7 @@ final class ScenarioTrials {
     let command = Invocation.command([stored.ledger.command, path])
     let plan = PlannedSet(
       scenario: name, path: path, text: "\(text)# \(identity)\n", version: Version.current,
-      // Nodes that are written in Swift are part of this executable.
-      build: Version.isExact ? Version.commit : Version.build, seeds: 0...0,
+      build: PlannedSet.trialBuild, seeds: 0...0,
       points: points.map { .init(settings: $0, command: command) })
     set = try campaign.store.enter(plan, system, replacesPlan: true) {
       stored.ledger.beginVersion()
@@ -90,10 +89,11 @@ final class ScenarioTrials {
     shown: [KnownFinding], continues: Bool
   ) {
     var row = report.row
-    row.trial = try ResultSet.encoded(record)
+    row.trial = try ResultSet.encoded(RunEntry(record))
     try store.add((set, point, row), accesses: report.accesses)
     cpuTime = cpuTime + Nanoseconds(row.cpuNS)
-    let shown = stored.ledger.add(TrialRun(number: Int(row.summary.seed), sentence: row.sentence ?? "", record))
+    let shown = stored.ledger.add(
+      TrialRun(number: Int(row.summary.seed), point: point, sentence: row.sentence ?? "", record))
     return (shown, !campaign.options.failsFast || stored.ledger.accepts(record))
   }
 
@@ -220,13 +220,11 @@ final class ScenarioTrials {
     }
     finding.summary = symptom.detail ?? result.sentence
     try write(scenario, as: file, comment: "\(finding.id): \(scenario.name) \(finding.summary)")
-    let root = "\(directory)/\(finding.fileName)"
-    try ConfinedPath(root).rejectSymlinks()
-    try? FileManager.default.removeItem(atPath: root)
     let summary = result.summary(
       version: Version.current, replay: Invocation.command(["run", "\(directory)/\(file)"]))
-    let files = try RunStore(root: root).keep(
+    let files = try campaign.outputFiles.runs(of: finding.fileName).keep(
       result, summary, rendersReport: result.events <= Run.maxRenderedEvents)
+    try campaign.outputFiles.removeRuns(of: finding.fileName, except: files)
     finding.reproduction = .init(result)
     finding.reproduction?.source = .init(run: run.number, text: ScenarioWriter.yaml(plain))
     if result.events <= Run.maxRenderedEvents {
@@ -237,7 +235,7 @@ final class ScenarioTrials {
 
   /// Writes the scenario of a survey's run, so that its report can be rendered on demand.
   func write(_ scenario: Scenario, ofRows rows: [String], number: Int) throws {
-    let name = "survey/\(stored.ledger.scenario)-\(number).yaml"
+    let name = CampaignFiles.surveyName(of: stored.ledger.scenario, run: number)
     try write(scenario, as: name, comment: rows[0])
     for row in rows { campaign.written.rows[[stored.ledger.scenario, row]] = campaign.written.commands[name] }
   }
@@ -246,7 +244,7 @@ final class ScenarioTrials {
     let path = "\(directory)/\(name)"
     let comments = [comment.replacing("\u{A0}", with: " ")]
     let text = ScenarioWriter.brief(scenario, comments: comments, in: (path as NSString).deletingLastPathComponent)
-    try OutputFile.write(text.utf8, to: path, createsDirectory: true, what: "scenario")
+    try campaign.outputFiles[name].write(text.utf8, createsDirectory: true)
     campaign.written.commands[name] = Invocation.command(["run", path])
   }
 }

@@ -9,7 +9,7 @@ import Foundation
 /// nodes must have access to the campaign's directory.
 ///
 /// Meanwhile, `DIR/parts/K` holds the results of shard K, which start as a copy of the earlier results, and `DIR/slurm`
-/// holds the scripts, logs and exit codes. Both are removed after the merge.
+/// holds the scripts, logs and exit codes. These files are removed after the merge.
 package struct Slurm {
   private static let attempts = 2
   /// The exit codes of a shard that has stored its results.
@@ -38,9 +38,10 @@ package struct Slurm {
     // Slurm opens the log files itself, so check for symlinks first.
     try ConfinedPath(directory).rejectSymlinksRecursively()
     let parts = (1...shards).map { Self.directory(ofShard: $0, in: directory) }
+    try jobs.claimFiles(shards: shards)
     for part in parts {
       if options.isFresh { try ResultSet.remove(in: part) }
-      if !ResultSet.exists(in: part) { _ = try ResultSet.merge([directory], into: part) }
+      if !ResultSet.exists(in: part) { _ = try ResultSet.merge([ResultSet.open(directory)], into: part) }
     }
     let line = StatusLine(isOn: !options.isQuiet, logs: true)
     defer { line.clear() }
@@ -65,12 +66,22 @@ package struct Slurm {
       guard Self.verdictCodes.contains(jobs.exitCode(of: "merge")) else {
         throw CommandError(.internalError, "the shards could not be merged: see \(jobs.directory)/merge.log")
       }
-      for path in ["\(directory)/parts", jobs.directory] { try FileManager.default.removeItem(atPath: path) }
+      for part in parts { try Self.remove(shard: part) }
+      try jobs.removeFiles(shards: shards)
+      rmdir("\(directory)/parts")
       return .complete
     }
     let names = left.prefix(5).map { "\(parts[$0 - 1]) (\(jobs.directory)/\($0).log)" }.joined(separator: ", ")
     throw CommandError(
       .internalError, "\(HumanFormat.count(UInt64(left.count), "shard")) did not finish in two attempts: \(names)")
+  }
+
+  /// Removes what a shard has written, and its directory unless anything else is in it.
+  private static func remove(shard path: String) throws {
+    try ResultSet.remove(in: path)
+    let directory = OutputDirectory(path)
+    try directory.remove(directory.items().filter(\.isOwn))
+    rmdir(path)
   }
 
   private func taskScript(_ jobs: Jobs) -> String {
@@ -116,10 +127,30 @@ private struct Jobs {
   let directory: String
   let options: [String]
 
+  private func script(_ name: String) -> OutputFile { OutputFile("\(directory)/\(name).sh", .job) }
+
+  /// The logs and exit codes, which Slurm and the scripts write.
+  private func results(shards: Int) -> [String] {
+    ((1...shards).map(String.init) + ["merge"]).flatMap { ["\(directory)/\($0).log", "\(directory)/\($0).end"] }
+  }
+
+  /// Throws if the jobs would replace a file. Results beside Faultline's own script are from an earlier attempt.
+  func claimFiles(shards: Int) throws {
+    for name in ["array", "merge"] { try script(name).claim() }
+    guard try script("array").occupant() == .nothing else { return }
+    for path in results(shards: shards) { try OutputFile(path, .job).claim() }
+  }
+
+  func removeFiles(shards: Int) throws {
+    for path in results(shards: shards) { unlink(path) }
+    for name in ["array", "merge"] { try script(name).remove() }
+    rmdir(directory)
+  }
+
   /// Submits a script and returns the job ID. A job named `array` gets one log file per task.
   func submit(_ name: String, _ script: String, _ extraArguments: [String]) throws -> String {
-    let path = "\(directory)/\(name).sh"
-    try OutputFile.write(script.utf8, to: path, createsDirectory: true)
+    let file = self.script(name)
+    try file.write(script.utf8, createsDirectory: true)
     let own = [
       "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1",
       "--output=\(directory)/\(name == "array" ? "%a" : name).log",
@@ -127,7 +158,7 @@ private struct Jobs {
     ]
     // The output is `ID` or `ID;CLUSTER`.
     return String(
-      try Self.tool("sbatch", own + options + extraArguments + [path]).prefix { $0 != ";" && !$0.isNewline })
+      try Self.tool("sbatch", own + options + extraArguments + [file.path]).prefix { $0 != ";" && !$0.isNewline })
   }
 
   /// Waits until the jobs have left the queue. After Ctrl-C, cancels them and returns false.

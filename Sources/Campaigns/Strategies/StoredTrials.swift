@@ -1,3 +1,4 @@
+import FaultlineArtifacts
 import FaultlineExecutor
 import FaultlineFuzzer
 import FaultlineOutcomes
@@ -7,7 +8,7 @@ import FaultlineText
 import FaultlineTriage
 
 /// What the report of a scenario needs to know besides the runs.
-struct TrialPlan: Codable {
+struct TrialPlan {
   var notices: [String] = []
   /// The sweep points of a hunt, by their settings.
   var points: [String] = []
@@ -69,14 +70,15 @@ struct StoredTrials {
 
   /// Loads a scenario. `listed` has the entries of the findings file, if it is to replace the stored statuses.
   init(of scenario: String, in results: ResultSet, listed: [KnownFinding]? = nil) throws {
-    plan = try results.notes(TrialPlan.self, "plan", of: scenario).first ?? TrialPlan()
-    let findings = try results.notes(KnownFinding.self, "finding", of: scenario).sorted { $0.number < $1.number }
+    plan = try results.plans(of: scenario).first ?? TrialPlan()
+    let findings = try results.findings(of: scenario).sorted { $0.number < $1.number }
     ledger = FindingLedger(scenario: scenario, command: try results.kind().rawValue, findings: findings)
     tellLedger()
     // Which symptoms are findings depends on which ones are accepted.
     if let listed { ledger.apply(listed) }
-    for (number, sentence, record) in try results.trials(TrialRecord.self, of: scenario) {
-      ledger.add(TrialRun(number: number, sentence: sentence, record))
+    let isOwn = try results.sets().contains { $0.set.scenario == scenario && $0.set.isTrialOfThisBuild }
+    for run in try results.trials(of: scenario, { (entry: RunEntry) in try entry.record(resumesSearch: isOwn) }) {
+      ledger.add(TrialRun(number: run.number, point: run.point, sentence: run.sentence, run.record))
     }
     ledger.update()
     if let listed { ledger.apply(listed) }
@@ -90,7 +92,7 @@ struct StoredTrials {
   /// Stores everything except the runs. Each finding gets a number that no other one in the store has.
   mutating func save(in results: ResultSet) throws {
     ledger.update()
-    let others = try results.notes(KnownFinding.self, "finding", of: nil).filter { $0.scenario != scenario }
+    let others = try results.findings(of: nil).filter { $0.scenario != scenario }
     var taken = Set(others.map(\.number) + [0])
     var last = max(taken.max() ?? 0, ledger.findings.map(\.number).max() ?? 0)
     for index in ledger.findings.indices where !taken.insert(ledger.findings[index].number).inserted {
@@ -98,8 +100,8 @@ struct StoredTrials {
       ledger.findings[index].number = last
       ledger.findings[index].reproduction = nil
     }
-    let findings = ledger.findings.map { ("finding", $0.id, $0 as any Encodable) }
-    try results.store(notes: findings + [("plan", "", plan)], of: scenario)
+    let findings = ledger.findings.map { (FindingEntry.category, $0.id, FindingEntry($0) as any Encodable) }
+    try results.store(notes: findings + [(PlanEntry.category, "", PlanEntry(plan))], of: scenario)
   }
 
   /// The inconclusive runs by reason, the most frequent first.
@@ -108,7 +110,7 @@ struct StoredTrials {
     return groups.map(\.elements).sorted { ($0.count, $1[0].number) > ($1.count, $0[0].number) }
   }
 
-  var inconclusiveFileName: String { "inconclusive-\(scenario).yaml" }
+  var inconclusiveFileName: String { CampaignFiles.inconclusiveName(of: scenario) }
 
   // MARK: Report
 
@@ -120,6 +122,11 @@ struct StoredTrials {
     report.profile = HuntReport.Profile(runs.flatMap { $0.record.usage ?? [] })
     report.findings = ledger.report.map { describe($0.finding, $0.entry, written) }
     report.notices = plan.notices + report.tested.matrix.leakNotices
+    if case let count = try EarlierRuns(of: scenario, in: results).count(), count > 0 {
+      report.notices.append(
+        "The store also has \(HumanFormat.count(UInt64(count), "run")) of other builds of Faultline, which do not count."
+      )
+    }
     report.gaps = gaps(in: report.tested, runs.map(\.record))
     report.missingTrials = plan.crashes.map { $0.trials - runs.count }
     if let trials = plan.crashes?.trials, runs.count < trials {
@@ -287,21 +294,41 @@ struct StoredTrials {
           + "timeouts. If the system has no automatic failover, set `settle: {skip: [failover]}`.")
     }
     if let reason = TrialRecord.inconclusiveReason(about: records) { return reasons + [reason] }
-    let conclusive = Set(records.filter { $0.verdict != .inconclusive }.map(\.feedback?.point))
+    let conclusive = Set(runs.filter { $0.record.verdict != .inconclusive }.map(\.point))
     let untested = plan.points.enumerated().filter { !conclusive.contains($0.offset) && !$0.element.isEmpty }
     return reasons + untested.map { "No run with \($0.element) was conclusive." }
   }
 }
 
+extension PlannedSet {
+  /// Identifies this executable in the store of `hunt` or `crashes`. Nodes that are written in Swift are part of it.
+  static var trialBuild: String { Version.isExact ? Version.commit : Version.build }
+
+  var isTrialOfThisBuild: Bool { version == Version.current && build == Self.trialBuild }
+}
+
 extension ResultSet {
+  func findings(of scenario: String?) throws -> [KnownFinding] {
+    try notes(FindingEntry.category, of: scenario) { (entry: FindingEntry) in try entry.finding() }
+  }
+
+  fileprivate func plans(of scenario: String) throws -> [TrialPlan] {
+    try notes(PlanEntry.category, of: scenario) { (entry: PlanEntry) in try entry.plan() }
+  }
+
+  /// Returns the reports of the scenarios that have a `BaselineEntry` of a category.
+  fileprivate func baselines(_ category: String) throws -> [HuntReport.Scenario] {
+    try notes(category, of: nil) { (entry: BaselineEntry?) in try entry?.report() }.compactMap(\.self)
+  }
+
   /// Records which shards of `hunt` or `crashes` this merged store was made from.
   package func noteShards(of parts: [ResultSet]) throws {
     for scenario in try sets().map(\.set.scenario) {
-      let plans = try parts.flatMap { try $0.notes(TrialPlan.self, "plan", of: scenario) }
+      let plans = try parts.flatMap { try $0.plans(of: scenario) }
       guard var plan = plans.first else { continue }
       plan.shards = plans.flatMap(\.shards).distinct
       plan.isMerged = true
-      try store(notes: [("plan", "", plan)], of: scenario)
+      try store(notes: [(PlanEntry.category, "", PlanEntry(plan))], of: scenario)
     }
   }
 }
@@ -311,15 +338,15 @@ extension HuntReport {
   package init(_ results: ResultSet) throws { try self.init(results, WrittenFiles()) }
 
   init(_ results: ResultSet, _ written: WrittenFiles) throws {
-    let failed = try results.notes(FailedBaseline?.self, FailedBaseline.category, of: nil).compactMap(\.self)
-    let sets = try results.sets().map(\.set).filter { set in !failed.contains { $0.scenario == set.scenario } }
+    let failed = try results.baselines(BaselineEntry.category)
+    let sets = try results.sets().map(\.set).filter { set in !failed.contains { $0.name == set.scenario } }
     let tested = try sets.map {
       try StoredTrials(of: $0.scenario, in: results).report(path: $0.path, in: results, written)
     }
-    let started = sets.map(\.scenario) + failed.map(\.scenario)
-    let planned = try results.notes(FailedBaseline.self, FailedBaseline.plannedCategory, of: nil)
+    let started = sets.map(\.scenario) + failed.map(\.name)
+    let planned = try results.baselines(BaselineEntry.plannedCategory)
     self.init(
       command: try results.kind().rawValue, version: sets.map(\.version).distinct.joined(separator: ", "),
-      scenarios: tested + (failed + planned.filter { !started.contains($0.scenario) }).map(\.report))
+      scenarios: tested + failed + planned.filter { !started.contains($0.name) })
   }
 }

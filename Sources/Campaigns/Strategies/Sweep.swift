@@ -6,6 +6,7 @@ import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarios
 import FaultlineStore
+import FaultlineSystem
 
 /// A campaign that runs the seeds of a grid.
 package struct Sweep {
@@ -22,6 +23,7 @@ package struct Sweep {
   }
 
   package func run() throws -> (results: ResultSet, stop: Executor.Stop) {
+    let hadResults = ResultSet.exists(in: options.directory)
     let store = try CampaignStore(.sweep, options)
     try rejectOtherScenarios(in: store.results)
     let sets = try zip(grid.sets, grid.pointsWithProcesses).map { plan, points in
@@ -29,8 +31,8 @@ package struct Sweep {
     }
     if retries { for set in sets { _ = try store.results.deleteUnfinishedRuns(set) } }
     let finished = try zip(sets, grid.sets).map { try store.results.finished($0, points: $1.points.count) }
-    // Files without stored runs are from discarded results, and an untrusted project can ship both.
-    for (plan, seeds) in zip(grid.sets, finished) where grid.isUntrusted || seeds.allSatisfy(\.isEmpty) {
+    // Files without stored runs are from discarded results.
+    for (plan, seeds) in zip(grid.sets, finished) where hadResults && seeds.allSatisfy(\.isEmpty) {
       try SweepFailureStore(in: options.directory).remove(scenario: plan.scenario)
     }
     let all = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) }, shard: options.shard)
@@ -38,7 +40,7 @@ package struct Sweep {
       grid.points.map { .init(seeds: $0.seeds, finished: finished[$0.set][$0.number]) }, shard: options.shard)
     let left = jobs.count { _ in true }
     announce(requested: all.count { _ in true }, left: left)
-    if left > 0 { store.removeReports([HTMLReportFile.name]) }
+    if left > 0, hadResults { try OutputFile("\(options.directory)/\(HTMLReportFile.name)", .report).remove() }
     var stop = Executor.Stop.complete
     if left > 0, let slurm = options.slurm {
       stop = try store.run(on: slurm)

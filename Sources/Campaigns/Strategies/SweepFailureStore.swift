@@ -1,10 +1,11 @@
 import FaultlineExecutor
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRun
 import FaultlineRunner
 import FaultlineStore
 import FaultlineSystem
-import Foundation
+import FaultlineText
 
 /// Stores the artifacts and HTML report of one run per distinct failure in `DIR/failures`. A sweep collects no
 /// spans and renders no reports, so these runs are replayed after it finishes.
@@ -18,27 +19,28 @@ package struct SweepFailureStore {
   /// Creates a store inside the sweep directory `results`.
   package init(in results: String) { store = RunStore(root: "\(results)/failures") }
 
-  /// Returns the artifact directory of a run, or nil if no artifacts were stored for it.
-  package func directory(scenario: String, seed: Int64, digest: String) -> String? {
-    guard !digest.isEmpty else { return nil }
-    let directory = store.directory(scenario: scenario, seed: UInt64(clamping: seed), digest: digest)
-    return directory.isDirectory ? directory : nil
+  /// Gives each failure the directory of its stored run, if there is one.
+  package func link(_ summary: inout SweepSummary) {
+    for (index, group) in summary.groups.enumerated() where !group.digest.isEmpty {
+      let paths = store.directories(
+        scenario: group.scenario, seed: UInt64(clamping: group.seed), digest: group.digest)
+      // A run of discarded results stays if somebody has added to it, and may have another verdict.
+      summary.groups[index].artifacts = paths.prefix(while: \.isDirectory).last { path in
+        (try? RunSummary(json: StoredRun.file("summary.json", of: path).bytes))?.verdict == group.verdict
+      }
+    }
   }
 
   /// Removes the artifacts of a scenario, so that `keep` generates them again.
-  func remove(scenario: String) throws {
-    let directory = "\(store.root)/\(scenario)"
-    try ConfinedPath(directory).rejectSymlinks()
-    if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
-  }
+  func remove(scenario: String) throws { try store.removeRuns(of: scenario) }
 
-  package func keep(_ summary: SweepSummary, of grid: SweepGrid, _ options: CampaignOptions) throws {
+  /// Stores a run of each failure that has none yet, and links it.
+  package func keep(_ summary: inout SweepSummary, of grid: SweepGrid, _ options: CampaignOptions) throws {
     // Seeds that crashed, hung or ran out of memory would do so again.
-    let groups = summary.groups.filter { [.violation, .inconclusive].contains($0.verdict) }.prefix(
-      Self.maxStoredFailures)
-    let missing = groups.filter { directory(scenario: $0.scenario, seed: $0.seed, digest: $0.digest) == nil }
-      .compactMap { group in grid.text(scenario: group.scenario, settings: group.settings).map { (group, text: $0) }
-      }
+    let groups = summary.groups.enumerated().filter { [.violation, .inconclusive].contains($1.verdict) }
+    let missing = groups.prefix(Self.maxStoredFailures).filter { $1.artifacts == nil }.compactMap { index, group in
+      grid.text(scenario: group.scenario, settings: group.settings).map { (group, text: $0, index: index) }
+    }
     guard !missing.isEmpty else { return }
     options.log("Replaying \(HumanFormat.count(UInt64(missing.count), "failure")) to generate reports.")
     let jobs = missing.map(\.0).enumerated().map { index, group in
@@ -46,9 +48,11 @@ package struct SweepFailureStore {
     }
     // After an interrupt, the sweep's results are still complete and should be shown.
     let workers = WorkerProcesses<RunJob>(WorkerLimits(count: options.workers.count)) { missing[$0].text }
-    try Executor().run(jobs, on: workers) { output, _ in
-      _ = try output.get()
+    var linked = summary.groups
+    try Executor().run(jobs, on: workers) { output, job in
+      linked[missing[job.subject].index].artifacts = try output.get().summary.artifacts
       return true
     }
+    summary.groups = linked
   }
 }

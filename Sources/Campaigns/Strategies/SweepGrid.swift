@@ -25,7 +25,7 @@ package struct SweepGrid {
   package private(set) var pointsWithProcesses: [[Scenario]] = []
 
   /// Whether a scenario comes from an untrusted project, which may also have supplied the output directory.
-  var isUntrusted: Bool { pointsWithProcesses.joined().contains { $0.privileges != nil } }
+  package var isUntrusted: Bool { pointsWithProcesses.joined().contains { $0.privileges != nil } }
 
   package init() {}
 

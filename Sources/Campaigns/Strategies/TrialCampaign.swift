@@ -1,7 +1,6 @@
 import FaultlineArtifacts
 import FaultlineConfiguration
 import FaultlineConsole
-import FaultlineHTML
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
@@ -37,24 +36,6 @@ struct UntestableScenario: ErrorWithExitCode, CustomStringConvertible {
   var code: ExitStatus { ExitStatus(verdict) }
 }
 
-/// An `UntestableScenario` in a store, so that `results` and `merge` do not pass without it.
-struct FailedBaseline: Codable {
-  static let category = "baseline"
-  /// The category of the notes that stand for a scenario until it has results or a failed baseline.
-  static let plannedCategory = "planned"
-
-  let scenario, path: String
-  let verdict: Verdict
-  let reason: String
-
-  var report: HuntReport.Scenario {
-    var report = HuntReport.Scenario(name: scenario, path: path)
-    report.verdict = verdict
-    report.inconclusiveReasons = [reason]
-    return report
-  }
-}
-
 /// The part that `hunt` and `crashes` share: their store, the findings file, and the report.
 final class TrialCampaign {
   let store: CampaignStore
@@ -62,7 +43,10 @@ final class TrialCampaign {
   /// The entries of the findings file.
   let listed: [KnownFinding]
   var written = WrittenFiles()
+  let outputFiles: CampaignFiles
   private let listPath: String
+  /// The copy of the findings file in the output directory; nil if the file itself is there.
+  private let listCopy: OutputFile?
   private let files: [ScenarioFile]
   /// The names of the scenarios that have no runs.
   private var untested: [String] = []
@@ -86,24 +70,26 @@ final class TrialCampaign {
     else {
       throw CommandError(.badInput, "\(listPath): cannot read the findings file; create it with --update-findings")
     }
-    listed = try Self.readList(listPath, for: files)
-    if findingOptions.updatesFile { try OutputFile.prepare(listPath) }
+    listed = try FindingsFile.read(Self.contents(ofList: listPath, for: files), path: listPath)
+    if findingOptions.updatesFile { try UserDocument(listPath).prepare(createsDirectory: true) { $0 } }
+    outputFiles = CampaignFiles(in: options.directory)
+    let copy = outputFiles[ScenarioFiles.findingsName]
+    listCopy = resolvedPath(copy.path) == resolvedPath(listPath) ? nil : copy
+    // A store of another command or of a newer version explains a collision better than its files do.
+    try ResultSet.check(kind, in: options.directory)
+    try listCopy?.claim()
+    try outputFiles.claim(for: files.map(\.scenario.name), writesScenarios: options.writesReports)
+
     var options = options
     options.workers.retriesCrashes = true
-    // A damaged store does not say which files are its own, so they are kept.
-    let discarded =
-      options.isFresh ? try? ResultSet.open(options.directory).notes(KnownFinding.self, "finding", of: nil) : []
     store = try CampaignStore(kind, options)
-    store.removeReports([HTMLReportFile.name, HuntReport.jsonName, HuntReport.markdownName])
+    try outputFiles.removeReports()
+    if options.isFresh { try outputFiles.removeFindings() }
     for file in files {
-      let planned = FailedBaseline(
-        scenario: file.scenario.name, path: file.path, verdict: .inconclusive,
+      let planned = BaselineEntry(
+        scenario: file.scenario.name, path: file.path, verdict: Verdict.inconclusive.rawValue,
         reason: "The scenario has not run. Rerun the command to continue.")
-      try store.results.store(notes: [(FailedBaseline.plannedCategory, "", planned)], of: file.scenario.name)
-    }
-    for name in (discarded ?? []).flatMap({ [$0.fileName, $0.fileName + ".yaml"] })
-    where FileManager.default.fileExists(atPath: "\(options.directory)/\(name)") {
-      try FileManager.default.removeItem(atPath: "\(options.directory)/\(name)")
+      try store.results.store(notes: [(BaselineEntry.plannedCategory, "", planned)], of: file.scenario.name)
     }
   }
 
@@ -112,34 +98,17 @@ final class TrialCampaign {
     !HostFile(path).isSymlink || files.allSatisfy { $0.scenario.privileges == nil }
   }
 
-  private static func readList(_ path: String, for files: [ScenarioFile]) throws -> [KnownFinding] {
+  private static func contents(ofList path: String, for files: [ScenarioFile]) throws -> Data {
     guard mayRead(path, for: files) else {
       throw CommandError(
         .badInput, "\(path): found a symlink; expected a findings file, so pass its target with --findings")
     }
     var status = stat()
-    guard lstat(path, &status) == 0 || errno != ENOENT else { return [] }
+    guard lstat(path, &status) == 0 || errno != ENOENT else { return Data() }
     guard let contents = try? Data(contentsOf: URL(fileURLWithPath: path)), !path.isDirectory else {
       throw CommandError(.badInput, "\(path): cannot be read; expected a findings file")
     }
-    return try FindingsFile.read(String(decoding: contents, as: UTF8.self), path: path)
-  }
-
-  /// Waits until no other command is updating the findings file. Closing the returned descriptor releases the lock.
-  private func lockList() throws -> Int32 {
-    while true {
-      let descriptor = open(listPath, O_RDONLY | O_CREAT | O_CLOEXEC, 0o666)
-      guard descriptor >= 0 else { throw CommandError(.inputOutput, "\(listPath): cannot write the file") }
-      // Some network file systems have no locks.
-      guard flock(descriptor, LOCK_EX) == 0 else { return descriptor }
-      var locked = stat()
-      var current = stat()
-      fstat(descriptor, &locked)
-      stat(listPath, &current)
-      // If the previous holder has replaced the file, the lock does not cover the new one.
-      if locked.st_ino == current.st_ino { return descriptor }
-      close(descriptor)
-    }
+    return contents
   }
 
   /// Returns the deadline for one of several scenarios, which share the remaining time equally.
@@ -149,8 +118,8 @@ final class TrialCampaign {
 
   /// Returns the result of `prepare`, or nil if the scenario cannot be tested and the campaign has others.
   func prepare<Search>(_ file: ScenarioFile, _ prepare: () throws -> Search) throws -> Search? {
-    func record(_ baseline: FailedBaseline?) throws {
-      try store.results.store(notes: [(FailedBaseline.category, "", baseline)], of: file.scenario.name)
+    func record(_ baseline: BaselineEntry?) throws {
+      try store.results.store(notes: [(BaselineEntry.category, "", baseline)], of: file.scenario.name)
     }
     do {
       let search = try prepare()
@@ -158,8 +127,9 @@ final class TrialCampaign {
       return search
     } catch let error as UntestableScenario {
       try record(
-        FailedBaseline(
-          scenario: file.scenario.name, path: file.path, verdict: error.verdict, reason: error.description))
+        BaselineEntry(
+          scenario: file.scenario.name, path: file.path, verdict: error.verdict.rawValue, reason: error.description)
+      )
       guard files.count > 1 else { throw error }
       untested.append(file.scenario.name)
       return nil
@@ -195,17 +165,11 @@ final class TrialCampaign {
   /// Writes the reports and the findings file. The report covers only `scenarios`, although the store may have others.
   func finish(_ scenarios: [String]) throws -> HuntReport {
     let results = store.results
-    let known = try results.notes(KnownFinding.self, "finding", of: nil).filter { scenarios.contains($0.scenario) }
-    let lock = findingOptions.updatesFile ? try lockList() : nil
-    defer { if let lock { close(lock) } }
-    // A hunt in another scenario may have updated the file meanwhile.
-    let others = try Self.readList(listPath, for: files).filter { entry in
-      !known.contains { $0.id == entry.id && $0.scenario == entry.scenario }
-    }
-    let list = FindingsFile.text(known + others)
-    let copy = "\(options.directory)/\(ScenarioFiles.findingsName)"
-    if findingOptions.updatesFile { try OutputFile.write(list.utf8, to: listPath) }
-    if resolvedPath(copy) != resolvedPath(listPath) { try OutputFile.write(list.utf8, to: copy) }
+    let known = try results.findings(of: nil).filter { scenarios.contains($0.scenario) }
+    // The user, or a hunt in another scenario, may have changed the file meanwhile.
+    let update = FindingsUpdate(known, since: listed, path: listPath)
+    let copy = outputFiles[ScenarioFiles.findingsName].path
+    try listCopy?.write(update.copy(of: Self.contents(ofList: listPath, for: files)))
     let all = try HuntReport(results, written)
     var report = HuntReport(
       command: all.command, version: all.version,
@@ -219,7 +183,8 @@ final class TrialCampaign {
         ? "\(listPath) is out of date. Replace it with \(copy), or pass --update-findings."
         : "To track the findings across versions, copy \(copy) to \(listPath), or pass --update-findings."
     }
-    try report.write(to: options.directory)
+    try outputFiles.write(report)
+    if findingOptions.updatesFile { try UserDocument(listPath).apply(update.applied) }
     for scenario in report.scenarios {
       guard let advice = scenario.profile?.advice else { continue }
       options.log((report.scenarios.count > 1 ? "\(scenario.name): " : "") + advice)
@@ -241,17 +206,5 @@ extension Encodable {
       return Data(
         (String(decoding: try encoder.encode(self), as: UTF8.self).replacing("\u{A0}", with: " ") + "\n").utf8)
     }
-  }
-}
-
-extension HuntReport {
-  fileprivate static let jsonName = "report.json"
-  fileprivate static let markdownName = "summary.md"
-
-  /// Writes the report as HTML, JSON and Markdown.
-  package func write(to directory: String) throws {
-    try OutputFile.write(HuntPage(self).bytes, to: "\(directory)/\(HTMLReportFile.name)")
-    try OutputFile.write(snakeCaseJSON, to: "\(directory)/\(Self.jsonName)")
-    try OutputFile.write(markdown.utf8, to: "\(directory)/\(Self.markdownName)")
   }
 }

@@ -6,19 +6,22 @@ import FaultlineText
 package struct TrialRun: Sendable {
   /// The 1-based number of the run; 0 for a baseline run that failed.
   package let number: Int
+  /// The index of the run's sweep point.
+  package let point: Int
   /// Describes the outcome; empty if the run passed.
   package let sentence: String
   package let record: TrialRecord
 
-  package init(number: Int, sentence: String, _ record: TrialRecord) {
+  package init(number: Int, point: Int = 0, sentence: String, _ record: TrialRecord) {
     self.number = number
+    self.point = point
     self.sentence = sentence
     self.record = record
   }
 }
 
 /// The trials of `crashes`.
-package struct CrashPlan: Codable, Sendable {
+package struct CrashPlan: Sendable {
   package let trials: Int
   /// The options that select the trials, such as `--until 2s`.
   package let options: String

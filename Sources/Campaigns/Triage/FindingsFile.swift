@@ -2,7 +2,9 @@ import FaultlineConfiguration
 import FaultlineFuzzer
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
+import FaultlineSystem
 import FaultlineText
+import Foundation
 
 /// The file that users commit, which lists findings as open, accepted or fixed. See `docs/how-to/findings.md`.
 package enum FindingsFile {
@@ -12,13 +14,27 @@ package enum FindingsFile {
 
     """
   private static let maxSummaryLength = 200
+  private static let format: StoredFormat = StoredFormat("findings file", current: 1)
 
-  /// Parses the file.
+  /// Parses the file. Comments and reasons need not be UTF-8.
   ///
-  /// - Throws: `ScenarioError` with the location of the first mistake.
-  package static func read(_ text: String, path: String) throws(ScenarioError) -> [KnownFinding] {
-    guard let tree = try YAMLTree.read(text: text, file: path) else { return [] }
-    let fields = try FieldReader(tree, name: "", keys: ["findings"])
+  /// - Throws: `ScenarioError` with the location of the first mistake, or `StoredFormat.TooNew`.
+  package static func read(_ bytes: Data, path: String) throws -> [KnownFinding] {
+    try tree(of: bytes, path: path).map(findings(in:)) ?? []
+  }
+
+  /// Returns the YAML of a file whose version can be read; nil if it has none.
+  static func tree(of bytes: Data, path: String) throws -> Tree? {
+    guard let tree = try YAMLTree.read(text: String(decoding: bytes, as: UTF8.self), file: path) else { return nil }
+    if case .map(let entries) = tree.content, let entry = entries.first(where: { $0.key == "format" }) {
+      let field = Field(name: entry.key, keyLocation: entry.location, value: entry.value)
+      try format.version(declared: Format<Int>.integer(1...Int.max).read(field), at: path)
+    }
+    return tree
+  }
+
+  static func findings(in tree: Tree) throws(ScenarioError) -> [KnownFinding] {
+    let fields = try FieldReader(tree, name: "", keys: ["format", "findings"])
     var findings: [KnownFinding] = []
     for element in try fields.required("findings").list("a list of findings") {
       var finding = try keys.read(element)
@@ -31,16 +47,27 @@ package enum FindingsFile {
     return findings
   }
 
+  /// Returns a new file.
   package static func text(_ findings: [KnownFinding]) -> String {
-    var text = header + (findings.isEmpty ? "findings: []\n" : "findings:\n")
-    for var finding in findings.sorted(by: { ($0.scenario, $0.id) < ($1.scenario, $1.id) }) {
-      finding.summary = String(finding.summary.replacing("\u{A0}", with: " ").prefix(maxSummaryLength))
-      finding.schedules = Array(finding.schedules.prefix(1))
-      for (index, pair) in keys.write(finding).enumerated() {
-        text += "\(index == 0 ? "  - " : "    ")\(pair.key): \(pair.value)\n"
-      }
+    let entries = findings.sorted { ($0.scenario, $0.id) < ($1.scenario, $1.id) }.map { finding in
+      "  - " + pairs(of: finding).map(\.text).joined(separator: "\n    ") + "\n"
     }
-    return text
+    return "\(header)format: \(format.current)\nfindings:\(findings.isEmpty ? " []" : "")\n\(entries.joined())"
+  }
+
+  /// A key of an entry, and its value on one line.
+  struct Pair: Hashable {
+    let key: String
+    let value: String
+
+    var text: String { "\(key): \(value)" }
+  }
+
+  static func pairs(of known: KnownFinding) -> [Pair] {
+    var finding = known
+    finding.summary = String(finding.summary.replacing("\u{A0}", with: " ").prefix(maxSummaryLength))
+    finding.schedules = Array(finding.schedules.prefix(1))
+    return keys.write(finding).map { Pair(key: $0.key, value: $0.value.description) }
   }
 
   private static let keys = Section("A finding.", KnownFinding()) {

@@ -5,11 +5,11 @@ import FaultlineText
 import Foundation
 
 /// A finding, with everything that outlasts a version of the program under test.
-package struct KnownFinding: Codable, Sendable {
-  package enum Status: String, Codable, CaseIterable, Sendable { case open, accepted, fixed }
+package struct KnownFinding: Sendable {
+  package enum Status: String, CaseIterable, Sendable { case open, accepted, fixed }
 
   /// What a failing run of the current version has shown.
-  package struct Reproduction: Codable, Sendable {
+  package struct Reproduction: Sendable {
     package var faults: [String] = []
     package var evidence: [String] = []
     package var log: [String] = []
@@ -22,7 +22,7 @@ package struct KnownFinding: Codable, Sendable {
   }
 
   /// What it takes to write the scenario of a finding again without shrinking it again.
-  package struct Source: Codable, Sendable {
+  package struct Source: Sendable {
     /// The number of the run from which the scenario was derived.
     package let run: Int
     /// The scenario as YAML. Only its schedule is read, because anyone may have written the store.

@@ -13,6 +13,8 @@ package struct RunStore: Sendable {
   package struct File: Sendable {
     package let name: String
     package let write: @Sendable (_ emit: ([UInt8]) -> Void) -> Void
+    /// What the file is evidence of, if runs with the same digest can differ in that.
+    package var subject: String?
 
     package init(_ name: String, write: @escaping @Sendable (_ emit: ([UInt8]) -> Void) -> Void) {
       self.name = name
@@ -49,51 +51,79 @@ package struct RunStore: Sendable {
   package static let writtenDirectory = "written"
   /// The number of bytes of a file that are written at once.
   private static let blockSize = 4_000_000
-  /// The names of the files that runs write, without `.gz`.
-  private static let ownNames: Set = [
-    "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
-    TapeFile.name, "scenario.yaml", "linearizability.json", "linearizability.txt", "anomaly.json", "anomaly.txt",
-    "report.html", "output.log", writtenDirectory,
-  ]
 
-  private static func isOwn(_ name: String) -> Bool {
-    ownNames.contains(name.hasSuffix(".gz") ? String(name.dropLast(3)) : name)
+  /// Returns the paths at which a run may be stored. Later ones are for runs with the same digest but another outcome.
+  package func directories(scenario: String, seed: UInt64, digest: String) -> some Sequence<String> {
+    let first = directory(scenario: scenario, seed: seed, digest: digest)
+    return (1...).lazy.map { $0 == 1 ? first : "\(first)-\($0)" }
   }
 
-  /// Writes a run's files into a temporary directory, which is then renamed. The files of an earlier run with the same
-  /// seed and digest are replaced.
+  /// Writes a run's files into a temporary directory, which is then renamed. `RunPlacement` decides what happens to an
+  /// earlier run with the same seed and digest.
   ///
   /// - Parameters:
-  ///   - keepsOthers: whether other files in the directory of that run are kept.
+  ///   - trustsEarlier: whether files that are there already may become part of the run's directory.
   ///   - gzips: whether to compress all files except HTML; nil to compress those that are larger than a block.
   package func write(
-    _ files: [File], scenario: String, seed: UInt64, digest: String, keepsOthers: Bool = true, gzips: Bool? = false
+    _ files: [File], scenario: String, seed: UInt64, digest: String, trustsEarlier: Bool = true,
+    gzips: Bool? = false
   ) throws(WriteError) -> String {
-    let destination = directory(scenario: scenario, seed: seed, digest: digest)
-    let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
-    let partial = "\(hidden).\(getpid()).partial"
-    let old = "\(hidden).old"
+    let partial = OutputDirectory("\(root)/\(scenario)/.\(seed)-\(digest.prefix(8)).\(UUID().uuidString).partial")
+    defer { try? FileManager.default.removeItem(atPath: partial.path) }
     try makeDirectory("\(root)/\(scenario)")
-    try? FileManager.default.removeItem(atPath: partial)
-    // A process that was killed while it replaced a run may have left the earlier run under this name.
-    if !FileManager.default.fileExists(atPath: destination) { _ = rename(old, destination) }
-    do {
-      try makeDirectory(partial)
-      for file in files { try write(file, into: partial, gzips: file.name.hasSuffix(".html") ? false : gzips) }
-      if keepsOthers { try keepOthers(from: destination, in: partial, files) }
-      try replace(destination, with: partial, old: old)
-    } catch {
-      try? FileManager.default.removeItem(atPath: partial)
-      throw error
+    try makeDirectory(partial.path)
+    var subjects: [String: String] = [:]
+    for file in files {
+      let stored = try write(file, into: partial.path, gzips: file.name.hasSuffix(".html") ? false : gzips)
+      if !stored.isEmpty { subjects[stored.name] = file.subject ?? digest }
     }
-    return destination
+    do {
+      let entries = try partial.record { ($0 == RunPlacement.reportName ? .report : .run, subjects[$0]) }
+      for path in directories(scenario: scenario, seed: seed, digest: digest) {
+        // A process that was killed while it replaced a run may have left the earlier run under this name.
+        let old = "\(root)/\(scenario)/.\(path.pathParts.last ?? "").old"
+        if !FileManager.default.fileExists(atPath: path) { _ = rename(old, path) }
+        switch RunPlacement(of: entries, in: OutputDirectory(path), trustsEarlier: trustsEarlier) {
+        case .elsewhere: continue
+        case .alreadyThere: return path
+        case .replace(let kept):
+          try partial.link(kept, from: OutputDirectory(path))
+          try replace(path, with: partial.path, old: old)
+          return path
+        }
+      }
+    } catch {
+      throw error as? WriteError
+        ?? WriteError(path: "\(root)/\(scenario)", reason: "cannot store the run: \(error)")
+    }
+    preconditionFailure("some directory name is free")
   }
 
-  private func write(_ file: File, into directory: String, gzips: Bool?) throws(WriteError) {
+  /// Deletes the stored runs of a scenario, except for those in which anything was added or changed.
+  package func removeRuns(of scenario: String, except kept: String? = nil) throws {
+    let parent = "\(root)/\(scenario)"
+    try ConfinedPath(parent).rejectSymlinks()
+    var hasRemoved = false
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? [] {
+      let run = OutputDirectory("\(parent)/\(name)")
+      guard run.path != kept, let items = try? run.items(), !items.isEmpty,
+        items.allSatisfy({ $0.isOwn && RunPlacement.belongsToRun($0) })
+      else { continue }
+      try run.remove(items)
+      hasRemoved = rmdir(run.path) == 0 || hasRemoved
+    }
+    if hasRemoved, rmdir(parent) == 0 { rmdir(root) }
+  }
+
+  /// Returns the name of the file on the disk, and whether it has no content.
+  private func write(_ file: File, into directory: String, gzips: Bool?) throws(WriteError) -> (
+    name: String, isEmpty: Bool
+  ) {
     let url = URL(fileURLWithPath: "\(directory)/\(file.name)")
     var block: [UInt8] = []
     var output: FileHandle?
     var compresses = gzips ?? false
+    var isEmpty = true
     // Concatenated gzip files are a valid gzip file (RFC 1952, section 2.2).
     func flush() throws {
       if output == nil {
@@ -109,6 +139,7 @@ package struct RunStore: Sendable {
       var progress = Result<Void, any Error>.success(())
       file.write { bytes in
         block += bytes
+        isEmpty = isEmpty && bytes.isEmpty
         guard block.count > Self.blockSize else { return }
         compresses = gzips ?? true
         progress = progress.flatMap { Result(catching: flush) }
@@ -120,33 +151,7 @@ package struct RunStore: Sendable {
     } catch {
       throw failure(url.path, "cannot write the file")
     }
-  }
-
-  /// Preserves extra files when a run's directory is replaced, such as the user's notes or the scenario that
-  /// `shrink` wrote. The files are linked into the new directory rather than moved, so the old directory stays
-  /// complete until it is replaced.
-  private func keepOthers(from destination: String, in partial: String, _ files: [File]) throws(WriteError) {
-    let manager = FileManager.default
-    // A symbolic link in place of the run's directory is replaced and not followed.
-    guard (try? manager.attributesOfItem(atPath: destination))?[.type] as? FileAttributeType == .typeDirectory
-    else {
-      return
-    }
-    let names: [String]
-    do { names = try manager.contentsOfDirectory(atPath: destination) } catch {
-      throw failure(destination, "cannot read the directory")
-    }
-    for name in names where !Self.isOwn(name) && !files.contains(where: { $0.name == name }) {
-      let from = "\(destination)/\(name)"
-      let to = "\(partial)/\(name)"
-      do { try manager.linkItem(atPath: from, toPath: to) } catch {
-        // Not every file system supports hard links.
-        try? manager.removeItem(atPath: to)
-        do { try manager.copyItem(atPath: from, toPath: to) } catch {
-          throw failure(from, "cannot preserve the file")
-        }
-      }
-    }
+    return (file.name + (compresses ? ".gz" : ""), isEmpty)
   }
 
   private func replace(_ destination: String, with partial: String, old: String) throws(WriteError) {

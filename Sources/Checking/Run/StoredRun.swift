@@ -18,13 +18,15 @@ package struct StoredRun: Sendable {
   ///
   /// - Parameter choices: additional pinned choices, each in the syntax of a scenario's `choices`.
   /// - Throws: `ScenarioError` if a file is missing, unreadable or corrupt, or if the scenario is not the one that was run.
-  package init(path: String, choices: [String] = []) throws(ScenarioError) {
+  ///   `StoredFormat.TooNew` if a newer Faultline wrote the run.
+  package init(path: String, choices: [String] = []) throws {
     self.path = path
+    try RunFormat.check(path)
     let tapeFile = try Self.file(TapeFile.name, of: path)
     let scenarioFile = try Self.file("scenario.yaml", of: path)
     let recorded = try TapeFile.read(tapeFile.bytes, file: tapeFile.path)
     tape = recorded.tape
-    guard let text = String(validating: scenarioFile.bytes, as: UTF8.self) else {
+    guard let text = String(validating: scenarioFile.bytes, as: UTF8.self).map(RunFormat.migrated(scenario:)) else {
       throw ScenarioError(at: FileLocation(file: scenarioFile.path), "the scenario file is not valid UTF-8")
     }
     let plain = try ScenarioReader.read(text: text, file: scenarioFile.path)

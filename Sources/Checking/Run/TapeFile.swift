@@ -1,5 +1,6 @@
 import FaultlineConfiguration
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -10,14 +11,13 @@ import Foundation
 /// line.
 package enum TapeFile {
   package static let name = "tape.jsonl"
-  private static let format = 1
 
   /// Serializes a tape as JSON Lines.
   ///
   /// - Parameter choices: the pinned choices, each in the syntax of a scenario's `choices`.
   package static func lines(_ tape: Tape, choices: [String]) -> [UInt8] {
     var text =
-      "{\"tape\":\(format),\"version\":\(quoted(tape.version)),\"scenario\":\(quoted(tape.scenario)),"
+      "{\"tape\":\(RunSummary.format),\"version\":\(quoted(tape.version)),\"scenario\":\(quoted(tape.scenario)),"
       + "\"seed\":\(tape.seed),\"fingerprint\":\(quoted(tape.fingerprint))}\n"
     for choice in choices { text += "{\"choice\":\(quoted(choice))}\n" }
     for checkpoint in tape.checkpoints { text += line(checkpoint, "") }
@@ -76,12 +76,9 @@ package enum TapeFile {
         throw damaged("a JSON object")
       }
       if header == nil {
-        guard let tape = line.tape, line.version != nil, line.scenario != nil, line.seed != nil,
+        guard line.tape != nil, line.version != nil, line.scenario != nil, line.seed != nil,
           line.fingerprint != nil
         else { throw damaged("a header line with tape, version, scenario, seed and fingerprint") }
-        guard tape == format else {
-          throw ScenarioError(at: place, "unsupported replay file version \(tape); expected version \(format)")
-        }
         header = line
       } else if let choice = line.choice {
         choices.append(choice)

@@ -3,7 +3,6 @@ import FaultlineExecutor
 import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
-import Glibc
 
 extension CampaignArguments {
   /// The number of shards on Slurm, unless `--shards` is given.
@@ -13,11 +12,11 @@ extension CampaignArguments {
   func begin() throws { if slurmTask == nil { try output.markUnfinished() } }
 
   /// Checks the output files, and returns the options of a campaign whose results go to `directory`.
-  func options(in directory: String, reports: [String?] = []) throws -> CampaignOptions {
+  func options(in directory: String, csv: String? = nil) throws -> CampaignOptions {
     var options = CampaignOptions(directory: directory, workers: WorkerLimits(count: jobs.count))
     options.deadline = deadline
     options.failsFast = failFast
-    options.reports = ([output.junit] + reports).compactMap(\.self)
+    options.reports = [output.junit, csv].compactMap(\.self)
     Interruption.listen()
     if let task = try slurmTask?.shard() {
       options.directory = Slurm.directory(ofShard: task.number, in: directory)
@@ -27,7 +26,7 @@ extension CampaignArguments {
       options.writesReports = false
       return options
     }
-    for file in options.reports { try OutputFile.prepare(file) }
+    if let csv { try OutputFile(csv, .table).prepare() }
     options.shard = try shard?.shard() ?? .whole
     options.isFresh = start == .fresh
     options.isQuiet = output.quiet
@@ -51,17 +50,17 @@ extension ReportArguments {
   /// otherwise leave the report of an earlier pass.
   func markUnfinished() throws {
     guard let junit else { return }
-    try OutputFile.prepare(junit)
+    let file = OutputFile(junit, .junit)
+    try file.prepare()
     // A pipe or a device cannot take back what it was given.
-    var status = stat()
-    guard stat(junit, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else { return }
+    guard try file.occupant() != .stream else { return }
     var xml = JUnitXML()
     xml.suite(inconclusiveReasons: ["The command did not finish; see its output"])
-    try OutputFile.write(xml.text.utf8, to: junit)
+    try file.write(xml.text.utf8)
   }
 
   func show(_ report: HuntReport, in directory: String) throws {
-    if let junit { try OutputFile.write(report.junit(in: directory).utf8, to: junit) }
+    if let junit { try OutputFile(junit, .junit).write(report.junit(in: directory).utf8) }
     guard format == .text else { return try Terminal.write(Array(report.snakeCaseJSON)) }
     try Terminal.print(report.text(in: directory, failuresOnly: quiet))
   }

@@ -5,6 +5,7 @@ import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking
 import FaultlineNode
+import FaultlineSystem
 import FaultlineText
 import FaultlineWorkloads
 
@@ -83,7 +84,7 @@ struct CheckCommand: ParsableCommand {
   }
 
   func run() throws {
-    if let report { try OutputFile.prepare(report) }
+    if let report { try OutputFile(report, .report).prepare() }
     var codes = Set<ExitStatus>()
     var results = [(path: String, result: HistoryCheck.Result)]()
     for path in histories {
@@ -101,7 +102,7 @@ struct CheckCommand: ParsableCommand {
         codes.insert(error.cause == .badInput ? .badInput : .inputOutput)
       }
     }
-    if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "report") }
+    if let report, !results.isEmpty { try OutputFile(report, .report).write(Self.page(results)) }
     // Exit codes in order of precedence.
     for code in [.inputOutput, .badInput, ExitStatus(1), ExitStatus(2)] where codes.contains(code) { throw code }
   }

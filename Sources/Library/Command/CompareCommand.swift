@@ -45,7 +45,7 @@ struct CompareCommand: ParsableCommand {
     help: ArgumentHelp(
       """
       Also write the comparison to this file as an HTML report. With --baseline, update the table in this Markdown \
-      file instead of printing it; a file without table markers is overwritten.
+      file instead of printing it. An existing file must have table markers.
       """,
       valueName: "file"))
   var report: String?
@@ -104,13 +104,14 @@ struct StoredComparison: ParsableArguments {
   }
 
   func run(before: String, after: String, report: String?, isQuiet: Bool) throws {
+    if let report { try OutputFile(report, .report).claim() }
     let (earlier, later) = (try ResultSet.open(before), try ResultSet.open(after))
     if try earlier.kind() == .hunt, try later.kind() == .hunt {
       return try compareHunts(earlier, later, report: report, isQuiet: isQuiet)
     }
     var comparison = try Comparison.of(earlier, later)
     try comparison.apply(try thresholds, to: later.summary(), path: after)
-    if let report { try OutputFile.write(ComparisonPage(comparison).bytes, to: report) }
+    if let report { try OutputFile(report, .report).write(ComparisonPage(comparison).bytes) }
     if format == .json {
       try Terminal.write(ComparisonJSON.line(comparison))
     } else if !isQuiet {
@@ -132,7 +133,7 @@ struct StoredComparison: ParsableArguments {
     let (headers, rows) = comparison.table(all: all)
     if let report {
       let page = HuntPage.comparison([before.directory, after.directory], comparison.sentences, headers, rows)
-      try OutputFile.write(page, to: report)
+      try OutputFile(report, .report).write(page)
     }
     if format == .json {
       try Terminal.write(Array(try comparison.snakeCaseJSON))
@@ -203,16 +204,15 @@ struct BaselineComparison: ParsableArguments {
   }
 
   func run(_ plan: Plan, paths: [String], report: String?, isQuiet: Bool) throws {
-    if let report { try OutputFile.prepare(report, createsDirectory: false) }
+    let page = try report.map(MarkdownPage.init)
     let (baseline, unchanged) = try sweep(plan, paths: paths, report: report, isQuiet: isQuiet)
     let table = try PairedTable(
       without: baseline, with: unchanged, measures: measures.names,
       command: command(plan, paths: paths, report: report))
-    if let report {
-      let page = FileManager.default.contents(atPath: report).map { String(decoding: $0, as: UTF8.self) }
-      try OutputFile.write(table.page(in: page).utf8, to: report)
+    if let page {
+      try page.place(table.markdown)
     } else if !isQuiet {
-      try Terminal.print(table.page(in: nil))
+      try Terminal.print(MarkdownPage.marked(table.markdown))
     }
     for results in [baseline, unchanged] where try results.summary().exitCode == ExitStatus.internalError.rawValue {
       throw ExitStatus.internalError

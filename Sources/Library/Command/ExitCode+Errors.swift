@@ -14,7 +14,8 @@ extension ExitCode {
     case let status as ExitStatus: return ExitCode(status.rawValue)
     case let error as any ErrorWithExitCode: status = error.code
     case is ScenarioError, is OTelEnvironment.InvalidVariable: status = .badInput
-    case is RunStore.WriteError, is ConfinedPath.Failure: status = .inputOutput
+    case is StoredFormat.TooNew, OutputError.collision: status = .badInput
+    case is RunStore.WriteError, is ConfinedPath.Failure, is OutputError: status = .inputOutput
     default: return nil
     }
     Terminal.logError("\(error)")

@@ -7,7 +7,7 @@ import FaultlineStore
 extension ResultError: ErrorWithExitCode {
   package var code: ExitStatus {
     switch self {
-    case .bad: .badInput
+    case .bad, .tooNew: .badInput
     case .inputOutput: .inputOutput
     }
   }

@@ -30,7 +30,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
       With --pcap, the file has every packet between two hosts at its send time, including lost packets. Read it \
       with Wireshark or tshark.
 
-      With --dashboards, files with the same names in the directory are replaced. See docs/how-to/monitoring.md.
+      With --dashboards, the directory may contain your own files, but under other names. See docs/how-to/monitoring.md.
       """)
 
   @Argument(
@@ -91,6 +91,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   /// Runs the export. `configure` can replace the transport and the encoding of OTLP requests.
   package func run(configuring configure: (inout OTLPExporter) -> Void) throws {
+    for path in paths { try RunFormat.check(path) }
     if let otlp { try sender.send(paths, to: otlp, isQuiet: quiet, configure) }
     if let csv {
       let isRun = (try? StoredRun.file("summary.json", of: paths[0])) != nil
@@ -104,37 +105,44 @@ package struct ExportCommand: ParsableCommand, Sendable {
     let original = try Run(ofRealProgramsAt: path, seed: seed)
     var telemetry = TelemetryPlan.off
     telemetry.capturesPackets = true
-    try OutputFile.prepare(file)
+    try OutputFile(file, .packets).prepare()
     Interruption.listen()
     let run = Run(original.scenario.withoutChecks, seed: original.seed, telemetry: telemetry)
     let result = try run.perform { _ in !Interruption.isRequested }
     guard !Interruption.isRequested else { throw ExitStatus.interrupted }
-    try OutputFile.write(result.capture, to: file)
+    try OutputFile(file, .packets).write(result.capture)
     if !quiet { try Terminal.print("Wrote \(file). Read it with: tshark -r \(file)\n") }
   }
 
   private func writeDashboards(to directory: String) throws {
-    for (path, text) in MonitoringFiles.all(in: URL(fileURLWithPath: directory).standardizedFileURL.path) {
-      try OutputFile.write(text.utf8, to: "\(directory)/\(path)", createsDirectory: true)
-      if !quiet { try Terminal.print("\(directory)/\(path)\n") }
+    let files = MonitoringFiles.all(in: URL(fileURLWithPath: directory).standardizedFileURL.path).map {
+      (file: OutputFile("\(directory)/\($0.path)", .configuration), content: Data($0.text.utf8))
+    }
+    for (file, content) in files { try file.claim(for: content) }
+    for (file, content) in files {
+      try file.write(content, createsDirectory: true)
+      if !quiet { try Terminal.print("\(file.path)\n") }
     }
   }
 
   private func write(run directory: String, to csv: String) throws {
     let metrics = try StoredRun.file(OpenMetricsText.name, of: directory)
     let table = try SeriesCSV.file(metrics.bytes, path: metrics.path)
-    try OutputFile.prepare("\(csv)/\(SeriesCSV.name)")
-    try OutputFile.write(table, to: "\(csv)/\(SeriesCSV.name)")
+    try OutputFile("\(csv)/\(SeriesCSV.name)", .table).write(table, createsDirectory: true)
   }
 
   private func write(sweep directory: String, to csv: String) throws {
     let results = try ResultSet.open(directory)
-    let files = try StagedFiles(in: csv)
+    let files = ResultSet.exportedNames.map { OutputFile("\(csv)/\($0)", .table) }
+    for file in files { try file.claim() }
+    // No table appears until all are complete.
+    let drafts = try files.map { try $0.draft(createsDirectory: true) }
+    let named = Dictionary(uniqueKeysWithValues: zip(ResultSet.exportedNames, drafts))
     try results.export { name, bytes throws(ResultError) in
-      do { try files.append(bytes, to: name) } catch {
+      do { try named[name]?.append(bytes) } catch {
         throw ResultError.inputOutput(path: "\(csv)/\(name)", "cannot write the file")
       }
     }
-    try files.commit()
+    for draft in drafts { try draft.commit() }
   }
 }

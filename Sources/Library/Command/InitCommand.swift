@@ -71,16 +71,13 @@ struct InitCommand: ParsableCommand {
   }
 
   func run() throws {
-    guard !FileManager.default.fileExists(atPath: path) else {
-      throw CommandError(.badInput, "\(path) already exists; remove it or choose another name")
-    }
     guard command.isEmpty || image != nil || CommandResolver.resolve(command, in: "") != nil else {
       throw CommandError(.badInput, "there is no program '\(command[0])'; expected an executable file")
     }
     let text = try workload.map(scenario) ?? serverScenario()
     // Validate the scenario before writing it.
     _ = try ScenarioReader.read(text: text, file: path)
-    try OutputFile.write(text.utf8, to: path, createsDirectory: true)
+    try OutputFile(path, .configuration).handOver(text.utf8)
     try Terminal.print("Wrote \(path). Run it with: \(Invocation.command(["run", path]))\n")
     guard workload == nil else { return }
     try Terminal.print(

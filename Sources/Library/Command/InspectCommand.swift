@@ -29,7 +29,7 @@ struct InspectCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Save the machine's stacks, core dumps and files in this directory. If it exists, it must be empty.",
+      "Save the machine's stacks, core dumps and files in this directory. It may contain only an earlier dump.",
       valueName: "dir"))
   var dump: String?
 
@@ -56,12 +56,13 @@ struct InspectCommand: ParsableCommand {
   }
 
   private func saveMachine(of node: String, in directory: String) throws {
-    guard (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty ?? true else {
-      throw CommandError(
-        .badInput, "--dump: \(directory) is not empty; remove its files or choose another directory")
-    }
-    let stacksPath = "\(directory)/stacks.txt"
-    try OutputFile.prepare(stacksPath)
+    let stacksFile = OutputFile("\(directory)/stacks.txt", .dump)
+    try ConfinedPath(directory).rejectSymlinks()
+    let output = OutputDirectory(resolvedPath(directory) ?? directory)
+    try output.clear(.dump)
+    try stacksFile.prepare()
+    // A dump that failed halfway is Faultline's own too. Without the record, the next one only asks to remove it.
+    defer { _ = try? output.record { _ in (.dump, nil) } }
     try point.visit(node) { machines, host in
       machines.dumpCrashes(of: host, into: directory)
     } _: { halt, host in
@@ -69,8 +70,11 @@ struct InspectCommand: ParsableCommand {
       do { stacks = try halt.machines.dump(host, into: directory) } catch {
         throw CommandError(.inputOutput, "\(directory): cannot write the dump: \(error.localizedDescription)")
       }
-      try OutputFile.write(stacks.utf8, to: stacksPath)
-      let names = try FileManager.default.contentsOfDirectory(atPath: directory).sorted().joined(separator: ", ")
+      try stacksFile.write(stacks.utf8)
+      let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter {
+        $0 != OutputManifest.name
+      }
+      .sorted().joined(separator: ", ")
       let state = halt.isUp(host) ? "" : ", which is down,"
       let time = HumanFormat.moment(halt.now().nanoseconds)
       try Terminal.print("\(stacks)\(directory) contains the dump of \(node)\(state) at \(time): \(names)\n")

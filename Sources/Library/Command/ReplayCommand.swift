@@ -48,6 +48,7 @@ struct ReplayCommand: AsyncParsableCommand {
   @OptionGroup var logging: LogOptions
 
   func run() async throws {
+    try RunFormat.check(path)
     if let summary = try replayLive() { return try show(summary) }
     let directory = try StoredRun(path: path, choices: choose)
     try directory.scenario.requireHostSupport(path)
@@ -129,7 +130,7 @@ struct ReplayCommand: AsyncParsableCommand {
   private func finish(_ result: RunResult, _ directory: StoredRun, _ wall: Nanoseconds) throws {
     let command = Invocation.command(["replay", path] + choose.flatMap { ["--choose", $0] })
     var summary = result.summary(version: Version.current, wall: wall, replay: command)
-    // If the choices have changed nothing, the files would replace those of the original run.
+    // If the choices have changed nothing, the original run has the files already.
     if directory.hasOtherChoices, result.digest != directory.tape.end.digest {
       summary.artifacts = try RunStore(root: out).keep(
         result, summary, rendersReport: true, while: { !Interruption.isRequested })

@@ -21,11 +21,13 @@ struct ReportCommand: ParsableCommand {
     discussion: """
       Writes report.html to the directory. A run is replayed to recover its messages and states. If \
       that fails, for example because another version recorded it, the report uses the stored files and lists what \
-      is missing. If 'faultline shrink' stored a shrunk scenario in the directory, it appears below the verdict. \
+      is missing. Such a report never replaces a complete one, and becomes report-partial.html instead. If 'faultline shrink' stored a shrunk scenario in the directory, it appears below the verdict. \
       Exit codes: 0 the report was written · 65 nothing to report · 74 cannot write.
       """)
 
   enum Drawing: String, ExpressibleByArgument, CaseIterable { case lanes, spacetime }
+
+  private static let partialName: String = "report-partial.html"
 
   @Argument(
     help: "A run directory, such as results/runs/leader-crash/7-8e4bf2c1, or the directory of a campaign.",
@@ -67,6 +69,9 @@ struct ReportCommand: ParsableCommand {
   func run() throws {
     Interruption.listen()
     if ResultSet.hasFile(in: path) { return try drawCampaign() }
+    try RunFormat.check(path)
+    let file = (out ?? (text || svg != nil ? nil : "\(path)/\(HTMLReportFile.name)")).map { OutputFile($0, kind) }
+    if path.isDirectory { try file?.claim() }
     let record = try record()
     if Interruption.isRequested {
       Terminal.log("Interrupted; nothing was written.\n")
@@ -80,10 +85,26 @@ struct ReportCommand: ParsableCommand {
     } else {
       bytes = RunPage(record, compressed: Gzip.compressed).bytes
     }
-    guard let file = out ?? (text || svg != nil ? nil : "\(path)/\(HTMLReportFile.name)") else {
-      return try Terminal.print(String(decoding: bytes, as: UTF8.self))
+    guard let file else { return try Terminal.print(String(decoding: bytes, as: UTF8.self)) }
+    guard !record.omissions.isEmpty else { return try write(bytes, to: file, subject: record.summary.digest) }
+    try write(bytes, to: fileForPartialReport(of: record, preferring: file))
+  }
+
+  private var kind: OutputKind { text ? .text : svg == nil ? .report : .drawing }
+
+  /// A run that cannot be replayed any more may have a complete report, which nothing could restore.
+  private func fileForPartialReport(of record: RunRecord, preferring file: OutputFile) throws -> OutputFile {
+    switch try file.occupant() {
+    case .own(let entry) where entry.subject == record.summary.digest: break
+    case .recognized where out == nil: break
+    default: return file
     }
-    try write(bytes, to: file)
+    guard out == nil else {
+      throw OutputError.collision(
+        path: file.path, reason: "this is a complete report of the run, and a new one would be partial")
+    }
+    Terminal.log("\(file.path) is kept, because a new report is partial. \(record.omissions[0].sanitizedLine)\n")
+    return OutputFile("\(path)/\(Self.partialName)", .report)
   }
 
   private func drawCampaign() throws {
@@ -97,12 +118,12 @@ struct ReportCommand: ParsableCommand {
     let page =
       try kind == .sweep
       ? SweepPage(results.summary(), results.distributions()).bytes : HuntPage(HuntReport(results)).bytes
-    try write(page, to: out ?? "\(path)/\(HTMLReportFile.name)")
+    try write(page, to: OutputFile(out ?? "\(path)/\(HTMLReportFile.name)", .report))
   }
 
-  private func write(_ bytes: [UInt8], to file: String) throws {
-    try OutputFile.write(bytes, to: file)
-    if !quiet { Terminal.log("\(file)\n") }
+  private func write(_ bytes: [UInt8], to file: OutputFile, subject: String? = nil) throws {
+    try file.write(bytes, subject: subject)
+    if !quiet { Terminal.log("\(file.path)\n") }
   }
 
   private func drawing(_ drawing: Drawing, _ record: RunRecord) throws -> String {
@@ -126,8 +147,8 @@ struct ReportCommand: ParsableCommand {
         Result { () throws(ScenarioError) in try StoredRun.file(name, of: path).bytes }
           .mapError { RunRecord.Unreadable($0.message) }
       }
-      let directory = Result { () throws(ScenarioError) in try StoredRun(path: path) }
-        .mapError { RunRecord.Unreadable($0.message) }
+      let directory = Result { try StoredRun(path: path) }
+        .mapError { RunRecord.Unreadable(($0 as? ScenarioError)?.message ?? "\($0)") }
       // Report a corrupt summary before spending time on the replay.
       _ = try RunSummary(json: files("summary.json").get())
       let trace =

@@ -3,6 +3,7 @@ import FaultlineArtifacts
 import FaultlinePrimitives
 import FaultlineStore
 import FaultlineStrategies
+import FaultlineSystem
 import FaultlineText
 import Foundation
 
@@ -19,6 +20,8 @@ struct TableArguments: ParsableArguments {
 
   @Option(help: ArgumentHelp("Also write the results as CSV to this file.", valueName: "file"))
   var csv: String?
+
+  func claim() throws { try csv.map { try OutputFile($0, .table).claim() } }
 }
 
 extension ReportArguments {
@@ -34,21 +37,16 @@ extension ReportArguments {
       guard report.verdict == .pass else { throw ExitCode(report.verdict.exitCode) }
       return
     }
-    let summary = try results.summary()
+    var summary = try results.summary()
+    SweepFailureStore(in: results.directory).link(&summary)
     try show(results, summary, tables)
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
   }
 
   func show(_ results: ResultSet, _ summary: SweepSummary, _ tables: TableArguments?) throws {
-    var summary = summary
-    let failures = SweepFailureStore(in: results.directory)
-    for (index, group) in summary.groups.enumerated() {
-      summary.groups[index].artifacts = failures.directory(
-        scenario: group.scenario, seed: group.seed, digest: group.digest)
-    }
     let table = tables?.measures.map { MeasureTable(summary, measures: $0.names) }
     if let csv = tables?.csv {
-      try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
+      try OutputFile(csv, .table).write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary))
     }
     let requested = HumanFormat.count(UInt64(summary.requested))
     let progress = "\(HumanFormat.count(UInt64(summary.runs))) of \(requested) runs have results"
@@ -56,9 +54,10 @@ extension ReportArguments {
       let lacksRuns = !summary.isComplete && !summary.verdict.isFailure
       let reasons = summary.inconclusiveReasons + (lacksRuns ? [progress] : [])
       let report = try results.junit(inconclusiveReasons: reasons) { scenario, seed, digest in
-        failures.directory(scenario: scenario, seed: seed, digest: digest).map(HTMLReportFile.attachment(in:))
+        let group = summary.groups.first { ($0.scenario, $0.seed, $0.digest) == (scenario, seed, digest) }
+        return group?.artifacts.map(HTMLReportFile.attachment(in:))
       }
-      try OutputFile.write(report.utf8, to: junit)
+      try OutputFile(junit, .junit).write(report.utf8)
     }
     guard format == .text else { return try Terminal.write(ResultsJSON.line(summary)) }
     if let table, !quiet { try Terminal.print(table.markdown) }
@@ -85,6 +84,7 @@ struct ResultsCommand: ParsableCommand {
 
   func run() throws {
     try output.markUnfinished()
+    try tables.claim()
     try output.show(ResultSet.open(directory), tables)
   }
 }
@@ -117,12 +117,15 @@ struct MergeCommand: ParsableCommand {
 
   func run() throws {
     try output.markUnfinished()
+    try tables.claim()
+    let parts = try directories.map { try ResultSet.open($0) }
+    if try parts.contains(where: { try $0.kind() != .sweep }) { try CampaignFiles(in: out).claimReports() }
     let lock = replace ? nil : try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
-    let whole = try ResultSet.merge(directories, into: out, replaces: replace) { Terminal.log("\($0)\n") }
+    let whole = try ResultSet.merge(parts, into: out, replaces: replace) { Terminal.log("\($0)\n") }
     if try whole.kind() != .sweep {
-      try ResultSet.open(out, readOnly: false).noteShards(of: directories.map { try ResultSet.open($0) })
-      try HuntReport(whole).write(to: out)
+      try ResultSet.open(out, readOnly: false).noteShards(of: parts)
+      try CampaignFiles(in: out).write(HuntReport(whole))
     }
     try output.show(whole, tables)
   }

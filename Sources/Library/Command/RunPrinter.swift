@@ -2,6 +2,7 @@ import FaultlineArtifacts
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRunner
+import FaultlineSystem
 import FaultlineText
 import Foundation
 
@@ -123,7 +124,7 @@ struct RunPrinter {
         cases: cases)
     }
     xml.suite(inconclusiveReasons: results.inconclusiveReasons)
-    try OutputFile.write(xml.text.utf8, to: path)
+    try OutputFile(path, .junit).write(xml.text.utf8)
   }
 
   /// The text style and width of the stream that `print` writes to.

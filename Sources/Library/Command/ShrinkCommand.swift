@@ -55,6 +55,7 @@ struct ShrinkCommand: ParsableCommand {
     Interruption.listen()
     FreedMemory.keepForNextRun()
     let file = out ?? defaultFile(scenario, seed)
+    try OutputFile(file, .shrunk).claim()
     let start = ContinuousClock.now
     let end = start + .nanoseconds(budget.time.count)
     if !quiet { Terminal.log("faultline \(Version.current): shrinking \(scenario.name), seed \(seed)\n") }
@@ -79,11 +80,10 @@ struct ShrinkCommand: ParsableCommand {
     let sentence = "\(scenario.name) \(outcome)".replacing("\u{A0}", with: " ")
     let command = Invocation.command(["run", file])
     let head = summaryLines(shrinker, scenario.name, seed, start.elapsed) + ["", command]
-    try OutputFile.prepare(file)
     let smallest = ScenarioWriter.brief(
       shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head,
       in: URL(fileURLWithPath: file).deletingLastPathComponent().path)
-    try OutputFile.write(smallest.utf8, to: file, createsDirectory: true, what: "scenario")
+    try OutputFile(file, .shrunk).write(smallest.utf8, createsDirectory: true)
     guard !quiet else { return }
     let report =
       isRun && out == nil && self.seed == nil

@@ -56,7 +56,7 @@ struct SweepCommand: ParsableCommand {
     let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     let name = absolutePath(paths[0], in: "").pathParts.last?.replacing(/\.ya?ml$/, with: "") ?? "all"
-    var options = try campaign.options(in: out ?? "results/sweeps/\(name)", reports: [tables.csv])
+    var options = try campaign.options(in: out ?? "results/sweeps/\(name)", csv: tables.csv)
     options.workers.timeout = timeout.duration
     options.workers.memory = memory.bytes
     try campaign.sweep(grid, options, retries: retry, tables)
@@ -73,9 +73,10 @@ extension CampaignArguments {
     let (results, stop) = try sweep.run()
     var summary = try results.summary()
     summary.isStopped = stop != .complete
-    if options.writesReports, stop != .interrupted {
-      try SweepFailureStore(in: options.directory).keep(summary, of: grid, options)
-    }
+    let failures = SweepFailureStore(in: options.directory)
+    // An untrusted project can ship the files of runs.
+    if !grid.isUntrusted { failures.link(&summary) }
+    if options.writesReports, stop != .interrupted { try failures.keep(&summary, of: grid, options) }
     if slurmTask == nil { try output.show(results, summary, tables) }
     if stop == .interrupted { throw ExitStatus.interrupted }
     if summary.exitCode != 0 { throw ExitStatus(summary.exitCode) }

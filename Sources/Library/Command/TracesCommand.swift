@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineObservability
 import FaultlinePrimitives
+import FaultlineRun
 
 /// `faultline traces`: prints traces of a run.
 struct TracesCommand: ParsableCommand {
@@ -34,6 +35,7 @@ struct TracesCommand: ParsableCommand {
   var limit: UInt16 = 5
 
   func run() throws {
+    try RunFormat.check(directory)
     let traces = try StoredTraces(of: directory)
     let attributes = attribute + (operation.map { ["operation.number=\($0)"] } ?? [])
     var found = id == nil && attributes.isEmpty && name == nil && !errors ? traces.violations : []

@@ -2,6 +2,7 @@ import FaultlineCompression
 import FaultlineEngine
 import FaultlineHTML
 import FaultlineOutcomes
+import FaultlinePrimitives
 import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -29,7 +30,7 @@ extension RunStore {
     // An untrusted project can predict the directory's name, and ship files that `replay` and `report` would find there.
     return try write(
       files.filter { !omitted.contains($0.name) } + report, scenario: summary.scenario, seed: summary.seed,
-      digest: summary.digest, keepsOthers: result.scenario.privileges == nil, gzips: gzips)
+      digest: summary.digest, trustsEarlier: result.scenario.privileges == nil, gzips: gzips)
   }
 }
 
@@ -60,12 +61,17 @@ extension RunStore.File {
       ]
     }
     let log = OutputLog.bytes(of: recording.output.lines, processes: recording.processes)
-    let output = log.isEmpty ? [] : [RunStore.File(OutputLog.name, log)]
+    let output = log.isEmpty ? [] : [RunStore.File(OutputLog.name, log).identified(by: [log])]
     let written = result.writtenFiles.sorted { $0.key < $1.key }.map {
       RunStore.File("\(RunStore.writtenDirectory)/\($0)", $1)
     }
+    let text = Array(ScenarioWriter.yaml(scenario).utf8)
+    let outcome: [[UInt8]] = [
+      text, JSONText.document(summary.verdict), JSONText.document(summary.expectations),
+      JSONText.document(summary.violations),
+    ]
     return [
-      RunStore.File("summary.json", summary.summaryJSON()),
+      RunStore.File("summary.json", summary.summaryJSON()).identified(by: outcome),
       RunStore.File("history.jsonl") { HistoryLines.write(recording, to: $0) },
       RunStore.File(OTLPTrace.name) { OTLPTrace.write(telemetry, to: $0) },
       RunStore.File(OTLPMetrics.name) { OTLPMetrics.write(telemetry, to: $0) },
@@ -77,8 +83,17 @@ extension RunStore.File {
       RunStore.File(
         TapeFile.name,
         TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),
-      RunStore.File("scenario.yaml", Array(ScenarioWriter.yaml(scenario).utf8)),
+      RunStore.File("scenario.yaml", text),
     ] + (explanation ?? []) + (proof ?? []) + output + written
+  }
+
+  /// Returns the file with a subject that changes if one of the parts does.
+  private func identified(by parts: [[UInt8]]) -> RunStore.File {
+    var digest = Digest()
+    for part in parts { digest.fold(bytes: part) }
+    var file = self
+    file.subject = digest.hexadecimal
+    return file
   }
 }
 

@@ -24,7 +24,7 @@ extension RunSummary {
     } catch {
       throw RunRecord.Unreadable("summary.json is damaged or not a run summary")
     }
-    if !replay.isOwnCommand { replay = "" }
+    replay = replay.asOwnCommand ?? ""
     virtualNS = RunRecord.moment(virtualNS)
     for index in violations.indices { violations[index].atNS = RunRecord.moment(violations[index].atNS) }
     for index in incidents.indices {

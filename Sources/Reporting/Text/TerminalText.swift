@@ -216,27 +216,31 @@ extension String {
   /// The string with terminal control characters replaced, and with line feeds and tabs turned into spaces.
   package var sanitizedLine: String { TerminalText.sanitized(self) }
 
-  /// Whether the string is a single command that invokes this executable, by any path, with only plain or
-  /// single-quoted arguments. This check is needed because users copy commands from reports into a shell, and
-  /// reports may be generated from untrusted files.
-  package var isOwnCommand: Bool {
+  /// The string as a single command that invokes this executable, with only plain or single-quoted arguments; nil if
+  /// it is none. This check is needed because users copy commands from reports into a shell, and reports may be
+  /// generated from untrusted files. Faultline may have had another name, which is replaced by the present one.
+  package var asOwnCommand: String? {
     var program: [UInt8] = []
-    var isFirst = true
+    var arguments: Substring?
     var isQuoted = false
     var rest = utf8[...]
     while let byte = rest.popFirst() {
       switch byte {
       case UInt8(ascii: "'"): isQuoted.toggle()
       case _ where isQuoted: break
-      case UInt8(ascii: "\\"): guard rest.popFirst() == UInt8(ascii: "'") else { return false }
-      case UInt8(ascii: " "): isFirst = false
+      case UInt8(ascii: "\\"): guard rest.popFirst() == UInt8(ascii: "'") else { return nil }
+      case UInt8(ascii: " "): arguments = arguments ?? Substring(rest)
       case 48...57, 65...90, 97...122: break
-      default: guard "-_./=:,@%+".utf8.contains(byte) else { return false }
+      default: guard "-_./=:,@%+".utf8.contains(byte) else { return nil }
       }
-      if isFirst, byte != UInt8(ascii: "'") { program.append(byte) }
+      if arguments == nil, byte != UInt8(ascii: "'") { program.append(byte) }
     }
     func name(_ path: String) -> Substring { path.split(separator: "/").last ?? "" }
     let called = name(String(decoding: program, as: UTF8.self))
-    return !isFirst && !isQuoted && (called == "faultline" || called == name(CommandLine.arguments[0]))
+    let present = name(CommandLine.arguments[0])
+    guard let arguments, !isQuoted else { return nil }
+    guard called != "faultline", called != present else { return self }
+    let isFaultline = ["run ", "replay ", "hunt ", "crashes ", "sim run "].contains(where: arguments.hasPrefix)
+    return isFaultline ? "\(String(present).shellQuoted) \(arguments)" : nil
   }
 }

@@ -2,7 +2,11 @@ import FaultlineEngine
 
 /// Encoding and decoding of `summary.json`.
 extension RunSummary: Codable {
+  /// The version of the layout of a run's directory. docs/reference/stored-data.md says when it must change.
+  package static let format: Int = 1
+
   private enum CodingKeys: String, CodingKey {
+    case format
     case scenario, description, seed, version, verdict, digest, live, machine, approximations, verification,
       restarts
     case nondeterminismReason = "not_repeatable"
@@ -46,6 +50,7 @@ extension RunSummary: Codable {
     if !approximations.isEmpty { try json.encode(approximations, forKey: .approximations) }
     try json.encodeIfPresent(machine, forKey: .machine)
     try json.encode(replay, forKey: .replay)
+    try json.encode(Self.format, forKey: .format)
     try json.encodeIfPresent(file, forKey: .file)
     try json.encodeIfPresent(artifacts, forKey: .artifacts)
   }

@@ -32,6 +32,7 @@ extension SourceText {
           "found a symlink that leaves the project; expected a Compose file, so pass the path of its target")
       }
     }
+    InputFiles.note(path)
     return try read(path: path)
   }
 }

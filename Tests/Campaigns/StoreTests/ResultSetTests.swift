@@ -29,7 +29,9 @@ struct ResultSetTests {
         }
       }
       #expect(try ResultSet.open("\(directory)/a").summary().requested == 22)
-      let whole = try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/whole").summary()
+      let whole = try ResultSet.merge(
+        ["a", "b"].map { try ResultSet.open("\(directory)/\($0)") }, into: "\(directory)/whole"
+      ).summary()
       #expect(whole.requested == 32 && whole.runs == 32)
     }
   }
@@ -63,7 +65,8 @@ struct ResultSetTests {
     try Sets.within { (directory: String) throws -> Void in
       let whole = try Sets.make("\(directory)/whole")
       for part in 0..<3 { try Sets.make("\(directory)/\(part)") { seed, point in (Int(seed) + point) % 3 == part } }
-      let merged = try ResultSet.merge(order.map { "\(directory)/\($0)" }, into: "\(directory)/merged")
+      let merged = try ResultSet.merge(
+        order.map { try ResultSet.open("\(directory)/\($0)") }, into: "\(directory)/merged")
       #expect(try Sets.export(merged) == Sets.export(whole))
       #expect(try merged.summary() == whole.summary())
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/merged") == ["results.sqlite"])
@@ -76,7 +79,7 @@ struct ResultSetTests {
       try Sets.make("\(directory)/a") { seed, _ in seed <= 20 }
       try Sets.make("\(directory)/b") { seed, point in seed >= 20 && point == 1 }
       let error = #expect(throws: ResultError.self) {
-        try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/c")
+        try ResultSet.merge(["a", "b"].map { try ResultSet.open("\(directory)/\($0)") }, into: "\(directory)/c")
       }
       #expect(
         error
@@ -108,7 +111,7 @@ struct ResultSetTests {
       #expect(try results.summary().runs == 80)
       try Sets.make("\(directory)/b", version)
       #expect(throws: ResultError.self) {
-        try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/c")
+        try ResultSet.merge(["a", "b"].map { try ResultSet.open("\(directory)/\($0)") }, into: "\(directory)/c")
       }
     }
   }

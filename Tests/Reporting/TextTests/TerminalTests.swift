@@ -277,5 +277,5 @@ struct TerminalTests {
       ("/tmp/evil ./faultline run", false), ("./faultline run 'a", false), ("./faultline\nrm b", false),
       ("", false),
     ])
-  func commands(text: String, isOwn: Bool) { #expect(text.isOwnCommand == isOwn) }
+  func commands(text: String, isOwn: Bool) { #expect(text.asOwnCommand == (isOwn ? text : nil)) }
 }

@@ -1,11 +1,7 @@
 import FaultlineText
 
-/// Formats Markdown tables and updates them in documents.
+/// Formats Markdown tables.
 package enum MarkdownTable {
-  /// The marker that precedes the generated table in a Markdown document.
-  private static let begin = "<!-- begin table -->"
-  private static let end = "<!-- end table -->"
-
   /// Formats rows as a Markdown table, padding the cells so that it is also readable as plain text.
   ///
   /// - Parameters:
@@ -28,15 +24,5 @@ package enum MarkdownTable {
 
   private static func cell(_ text: String) -> String {
     TerminalText.sanitized(String(text.map { $0 == "\u{A0}" ? " " : $0 })).replacing("|", with: "\\|")
-  }
-
-  /// Returns the document `page` with `markdown` between its table markers. If `page` is nil or has no markers,
-  /// returns only the table and its markers.
-  package static func placing(_ markdown: String, in page: String?) -> String {
-    let table = "\(begin)\n\(markdown)\(end)\n"
-    guard let page, let begin = page.firstRange(of: begin), let end = page.firstRange(of: end + "\n"),
-      begin.lowerBound < end.lowerBound
-    else { return table }
-    return page[..<begin.lowerBound] + table + page[end.upperBound...]
   }
 }

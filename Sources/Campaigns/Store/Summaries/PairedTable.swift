@@ -53,10 +53,7 @@ package struct PairedTable {
     }
   }
 
-  /// Returns the Markdown document with its marked table replaced by this one.
-  package func page(in page: String?) -> String { MarkdownTable.placing(markdown, in: page) }
-
-  private var markdown: String {
+  package var markdown: String {
     let lines = rows.map { row in
       let cells = [
         row.point.scenario, row.point.settings, row.measure.inWords, "\(row.difference?.pairs ?? 0)",

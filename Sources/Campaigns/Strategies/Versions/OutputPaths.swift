@@ -75,6 +75,7 @@ struct OutputPaths {
   }
 
   private func isResult(_ name: String, in directory: String) -> Bool {
+    if name.hasPrefix(OutputManifest.hiddenPrefix) { return true }
     if Self.resultKinds.contains(name) { return directory.hasSuffix("/results") }
     guard Self.resultNames.contains(name) || Self.resultPrefixes.contains(where: name.hasPrefix) else {
       return false

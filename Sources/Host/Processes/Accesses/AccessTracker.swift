@@ -192,8 +192,3 @@ final class AccessTracker {
     }
   }
 }
-
-extension String {
-  /// The directory that contains this absolute path.
-  package var parentPath: String { "/" + pathParts.dropLast().joined(separator: "/") }
-}

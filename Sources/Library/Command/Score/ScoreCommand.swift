@@ -111,26 +111,27 @@ struct ScoreCommand: ParsableCommand {
     }
   }
 
+  private var pageFile: OutputFile { OutputFile(out + "/score.html", .report) }
+  private var tableFile: OutputFile { OutputFile(out + "/runs.csv", .table) }
+
   func run() throws {
     let seeds = seeds?.seeds ?? (paths.isEmpty && suite.system != .cluster ? Self.meshSeeds : Self.otherSeeds)
+    let page = try generate ? nil : report.map(MarkdownPage.init)
+    if !generate { for file in [pageFile, tableFile] { try file.claim() } }
     let (title, inputs) = try scenarios(seeds)
     guard !generate else {
       if !quiet { Terminal.log("Wrote \(inputs.count) scenarios of \(title) to \(out)/scenarios.\n") }
       return
     }
-    if let report { try OutputFile.prepare(report, createsDirectory: false) }
     Interruption.listen()
     let isSandboxed = usesSandbox()
     let (plan, results) = try run(inputs, isSandboxed: isSandboxed)
     let scores = try Scores(results, policies: plan.policies, cases: plan.cases)
     let caveat = isSandboxed || command.isEmpty ? "" : ", without a sandbox"
     let tables = ScoreTables(scores, title: "\(title), seeds \(seeds.lowerBound)..\(seeds.upperBound)\(caveat)")
-    try OutputFile.write(ScorePage(tables).bytes, to: out + "/score.html")
-    try OutputFile.write(scores.csv, to: out + "/runs.csv")
-    if let report {
-      let text = FileManager.default.contents(atPath: report).map { String(decoding: $0, as: UTF8.self) }
-      try OutputFile.write(MarkdownTable.placing("\n\(tables.fullMarkdown)\n", in: text).utf8, to: report)
-    }
+    try pageFile.write(ScorePage(tables).bytes)
+    try tableFile.write(scores.csv)
+    try page?.place("\n\(tables.fullMarkdown)\n")
     guard !quiet else { return }
     try Terminal.print(tables.rankingMarkdown)
     Terminal.log("The report is \(out)/score.html; the runs are in \(out)/runs.csv.\n")
@@ -184,7 +185,7 @@ struct ScoreCommand: ParsableCommand {
 
   /// Runs the sweep from scratch. Stops at the first failure, because a run that ends early cannot be scored.
   private func sweep(_ grid: SweepGrid) throws -> ResultSet {
-    for name in ["score.html", "runs.csv"] { try? FileManager.default.removeItem(atPath: "\(out)/\(name)") }
+    for file in [pageFile, tableFile] { try file.remove() }
     let limits = WorkerLimits(
       count: Jobs.count(jobs), timeout: timeout.duration, memory: SweepCommand.defaultMemory.bytes)
     var options = CampaignOptions(directory: out + "/sweep", workers: limits)

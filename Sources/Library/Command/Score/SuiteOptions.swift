@@ -53,23 +53,20 @@ struct SuiteOptions: ParsableArguments {
     if let missing = trace.first(where: { !FileManager.default.isReadableFile(atPath: $0) }) {
       throw CommandError(.badInput, "--trace: \(missing): cannot open the file")
     }
-    Self.removeGenerated(in: directory)
-    let inputs = try seeds.flatMap(suite.scenarios).map { scenario in
-      let path = "\(directory)/\(scenario.name).yaml"
-      try OutputFile.write(scenario.yaml.utf8, to: path, createsDirectory: true)
+    let scenarios = seeds.flatMap(suite.scenarios)
+    let files = scenarios.map { OutputFile("\(directory)/\($0.name).yaml", .generated) }
+    for file in files { try file.claim() }
+    let paths = Set(files.map(\.path))
+    for stale in ScenarioFiles.yamlFiles(in: directory) ?? [] where !paths.contains(stale) {
+      try OutputFile(stale, .generated).remove()
+    }
+    let inputs = try zip(scenarios, files).map { scenario, file in
+      try file.write(scenario.yaml.utf8, createsDirectory: true)
       // Reading one file at a time reports an invalid trace or setting only once.
       return ScorePlan.Input(
-        file: try ScenarioFiles.read([path], settings: settings)[0], family: scenario.family, seeds: nil)
+        file: try ScenarioFiles.read([file.path], settings: settings)[0], family: scenario.family, seeds: nil)
     }
     return (suite.title, inputs)
-  }
-
-  /// Removes the scenarios of an earlier score, but no file that a user has put there.
-  private static func removeGenerated(in directory: String) {
-    for path in ScenarioFiles.yamlFiles(in: directory) ?? []
-    where FileManager.default.contents(atPath: path)?.starts(with: Suite.marker.utf8) == true {
-      try? FileManager.default.removeItem(atPath: path)
-    }
   }
 
   private static func yaml(_ path: String) -> String { CanonicalYAML.quoted(absolutePath(path, in: "")) }

@@ -169,11 +169,11 @@ struct ReferenceExperimentsCommand: ParsableCommand {
       for comparison in comparisons {
         guard let svg = comparison.svg else { continue }
         let name = comparison.experiment.name
-        try OutputFile.write(svg.utf8, to: "\(directory)/\(name).svg")
+        try OutputFile("\(directory)/\(name).svg", .drawing).write(svg.utf8)
         charts[name] = "reference-experiments/\(name).svg"
       }
       let page = ReferenceExperimentReport(command: command, comparisons, charts: charts).markdown
-      try OutputFile.write(page.utf8, to: "\(out)/reference-experiments.md")
+      try OutputFile("\(out)/reference-experiments.md", .text).write(page.utf8)
     } catch {
       // The results took long to produce, so they are printed if they cannot be stored.
       try Terminal.print(ReferenceExperimentReport(command: command, comparisons, charts: [:]).markdown)
