@@ -89,6 +89,7 @@ nav:
           - docs/reference/liveness.md
           - docs/reference/consistency.md
           - docs/reference/artifacts.md
+          - docs/reference/files.md
           - docs/reference/telemetry.md
       - Included programs:
           - docs/reference/raft.md

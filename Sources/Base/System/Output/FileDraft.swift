@@ -9,7 +9,8 @@ final class FileDraft {
   /// - Parameter mode: the file's permissions; nil for those of the file that it replaces.
   init(of path: String, mode: mode_t? = nil) throws(OutputError) {
     self.path = path
-    temporaryPath = "\(path.parentPath)/\(OutputManifest.hiddenPrefix)\(UUID().uuidString).partial"
+    let name = "\(OutputManifest.hiddenPrefix)\(UUID().uuidString).partial"
+    temporaryPath = ((path as NSString).deletingLastPathComponent as NSString).appendingPathComponent(name)
     var status = stat()
     let mode = mode ?? (stat(path, &status) == 0 ? status.st_mode & 0o777 : nil)
     let descriptor = open(temporaryPath, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode ?? 0o666)
