@@ -13,6 +13,8 @@ package struct CampaignOptions {
   package var failsFast = false
   /// Whether to discard the stored results.
   package var isFresh = false
+  /// Whether the command makes no runs, and only reports the stored ones. It then never drops any.
+  package var onlyReports = false
   package var shard = Shard.whole
   package var isQuiet = false
   /// Whether failures are reproduced, shrunk, and given an HTML report.
@@ -40,6 +42,11 @@ package struct CampaignOptions {
     case .stopped: log("Stopped at the first failure. Rerun the command to resume.")
     }
   }
+}
+
+/// The stored runs are no evidence for the present scenario, and the command is not one that replaces them.
+struct OutdatedRuns: Error {
+  let change: String
 }
 
 /// The locked store of a running campaign. It keeps only results that are valid for the current version of each system
@@ -81,20 +88,21 @@ final class CampaignStore {
     let isOtherPlan = stored?.difference(from: plan) != nil
     // This throws the error that names the difference.
     if isOtherPlan, !replacesPlan { return try results.enter(plan) }
-    if let stored, (stored.version, stored.build) != (plan.version, plan.build) {
-      Terminal.log(
-        "Another build of Faultline (\(stored.version.sanitizedLine)) made the runs of '\(plan.scenario)' in "
-          + "\(options.directory). They are kept, but do not count.\n")
-      try willDiscard()
-      try EarlierRuns(of: plan.scenario, in: results).addPresentRuns(of: stored.version)
-      return try enter(plan, system)
-    }
-    var change = try results.version(of: plan.scenario).flatMap { system?.resume(from: $0) }
+    let otherBuild = stored.flatMap { ($0.version, $0.build) == (plan.version, plan.build) ? nil : $0.version }
+    var change =
+      try otherBuild.map { "The runs are from another build of Faultline (\($0.sanitizedLine))" }
+      ?? results.version(of: plan.scenario).flatMap { system?.resume(from: $0) }
     if isOtherPlan { change = change ?? "The scenario, an option or the baseline run has changed" }
     if let change {
-      Terminal.log("\(change), so the results of '\(plan.scenario)' in \(options.directory) are discarded.\n")
+      guard !options.onlyReports else { throw OutdatedRuns(change: change) }
+      let fate = otherBuild == nil ? "are discarded" : "are kept, but do not count"
+      Terminal.log("\(change), so the results of '\(plan.scenario)' in \(options.directory) \(fate).\n")
       try willDiscard()
-      try results.forget(plan.scenario)
+      if let otherBuild {
+        try EarlierRuns(of: plan.scenario, in: results).addPresentRuns(of: otherBuild)
+      } else {
+        try results.forget(plan.scenario)
+      }
     }
     let set = try results.enter(plan)
     guard let system else { return set }

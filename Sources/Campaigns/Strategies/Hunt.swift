@@ -36,8 +36,18 @@ package struct Hunt {
 
   /// Runs the hunt. Throws `Interrupted` after Ctrl-C.
   package func run(_ options: CampaignOptions, _ findings: FindingOptions) throws -> HuntReport {
-    if runs == 0, !options.isFresh, let report = try reportOfOtherBuild(in: options.directory) { return report }
+    var options = options
+    options.onlyReports = runs == 0 && !options.isFresh && ResultSet.count(in: options.directory) ?? 0 > 0
     let campaign = try TrialCampaign(.hunt, files, options, findings)
+    do {
+      return try search(in: campaign)
+    } catch let outdated as OutdatedRuns {
+      return try report(of: campaign.store.results, outdated)
+    }
+  }
+
+  private func search(in campaign: TrialCampaign) throws -> HuntReport {
+    let options = campaign.options
     var searches: [HuntSearch] = []
     for (index, target) in targets.enumerated() {
       options.log(target.announcement)
@@ -63,18 +73,10 @@ package struct Hunt {
     return try campaign.finish(searches.map(\.trials.stored.ledger.scenario))
   }
 
-  /// Returns the stored report if another build of Faultline made the runs, and changes nothing. It cannot pass.
-  private func reportOfOtherBuild(in directory: String) throws -> HuntReport? {
-    guard ResultSet.exists(in: directory) else { return nil }
-    let results = try ResultSet.open(directory)
-    let names = files.map(\.scenario.name)
-    let others = try results.sets().map(\.set).filter { names.contains($0.scenario) && !$0.isTrialOfThisBuild }
-    guard try results.kind() == .hunt, !others.isEmpty else { return nil }
-
+  /// Returns the stored report as one that cannot pass.
+  private func report(of results: ResultSet, _ outdated: OutdatedRuns) throws -> HuntReport {
     let stored = try HuntReport(results)
-    let reason =
-      "Another build of Faultline (\(others[0].version)) made these runs, so they do not count, and nothing was "
-      + "changed. Run the hunt without `--runs 0`."
+    let reason = "\(outdated.change), so the stored runs do not count. Run the hunt without `--runs 0`."
     let scenarios = files.map { file in
       var report =
         stored.scenarios.first { $0.name == file.scenario.name } ?? .init(name: file.scenario.name, path: file.path)

@@ -83,6 +83,7 @@ final class TrialCampaign {
     var options = options
     options.workers.retriesCrashes = true
     store = try CampaignStore(kind, options)
+    guard !options.onlyReports else { return }
     try outputFiles.removeReports()
     if options.isFresh { try outputFiles.removeFindings() }
     for file in files {
