@@ -39,15 +39,6 @@ package struct Hunt {
     var options = options
     options.onlyReports = runs == 0 && !options.isFresh && ResultSet.count(in: options.directory) ?? 0 > 0
     let campaign = try TrialCampaign(.hunt, files, options, findings)
-    do {
-      return try search(in: campaign)
-    } catch let outdated as OutdatedRuns {
-      return try report(of: campaign.store.results, outdated)
-    }
-  }
-
-  private func search(in campaign: TrialCampaign) throws -> HuntReport {
-    let options = campaign.options
     var searches: [HuntSearch] = []
     for (index, target) in targets.enumerated() {
       options.log(target.announcement)
@@ -71,20 +62,6 @@ package struct Hunt {
       }
     }
     return try campaign.finish(searches.map(\.trials.stored.ledger.scenario))
-  }
-
-  /// Returns the stored report as one that cannot pass.
-  private func report(of results: ResultSet, _ outdated: OutdatedRuns) throws -> HuntReport {
-    let stored = try HuntReport(results)
-    let reason = "\(outdated.change), so the stored runs do not count. Run the hunt without `--runs 0`."
-    let scenarios = files.map { file in
-      var report =
-        stored.scenarios.first { $0.name == file.scenario.name } ?? .init(name: file.scenario.name, path: file.path)
-      report.inconclusiveReasons.append(reason)
-      report.verdict = min(report.verdict, .inconclusive)
-      return report
-    }
-    return HuntReport(command: stored.command, version: stored.version, scenarios: scenarios)
   }
 }
 

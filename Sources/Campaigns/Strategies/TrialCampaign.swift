@@ -50,6 +50,8 @@ final class TrialCampaign {
   private let files: [ScenarioFile]
   /// The names of the scenarios that have no runs.
   private var untested: [String] = []
+  /// The reports of the scenarios whose stored runs do not count, but were not dropped either.
+  private var outdated: [HuntReport.Scenario] = []
 
   var options: CampaignOptions { store.options }
   /// The paths that are not inputs of the programs under test.
@@ -134,6 +136,14 @@ final class TrialCampaign {
       guard files.count > 1 else { throw error }
       untested.append(file.scenario.name)
       return nil
+    } catch let error as OutdatedRuns {
+      var stored = try StoredTrials(of: file.scenario.name, in: store.results, listed: listed)
+      stored.ledger.beginVersion()
+      var report = try stored.report(path: file.path, in: store.results, written)
+      report.inconclusiveReasons.insert(
+        "\(error.change), so the stored runs do not count. `results` shows them, and nothing was changed.", at: 0)
+      outdated.append(report)
+      return nil
     }
   }
 
@@ -166,15 +176,18 @@ final class TrialCampaign {
   /// Writes the reports and the findings file. The report covers only `scenarios`, although the store may have others.
   func finish(_ scenarios: [String]) throws -> HuntReport {
     let results = store.results
+    let all = try HuntReport(results, written)
+    var report = HuntReport(
+      command: all.command, version: all.version,
+      scenarios: all.scenarios.filter { (scenarios + untested).contains($0.name) } + outdated + orphans)
+    // The files describe the stored runs, which a report without them must not replace.
+    guard outdated.isEmpty else { return report }
+
     let known = try results.findings(of: nil).filter { scenarios.contains($0.scenario) }
     // The user, or a hunt in another scenario, may have changed the file meanwhile.
     let update = FindingsUpdate(known, since: listed, path: listPath)
     let copy = outputFiles[ScenarioFiles.findingsName].path
     try listCopy?.write(update.copy(of: Self.contents(ofList: listPath, for: files)))
-    let all = try HuntReport(results, written)
-    var report = HuntReport(
-      command: all.command, version: all.version,
-      scenarios: all.scenarios.filter { (scenarios + untested).contains($0.name) } + orphans)
     let isRecorded = known.allSatisfy { finding in
       listed.contains { $0.id == finding.id && $0.scenario == finding.scenario && $0.status == finding.status }
     }
