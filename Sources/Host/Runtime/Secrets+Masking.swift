@@ -5,11 +5,6 @@ extension Secrets {
   /// Masks secrets in program output and reduces it to one line for use in a verdict.
   package func sanitized(_ text: String) -> String { masked(text).singleLine }
 
-  package func masked(file: [UInt8]) -> [UInt8] {
-    let text = String(decoding: file, as: UTF8.self)
-    return masked(text) == text ? file : Array(masked(text).utf8)
-  }
-
   /// Masks secrets in an outcome's error message. The value is left unchanged, because checkers compare it.
   package func masked(_ outcome: Outcome) -> Outcome {
     guard let error = outcome.error, !outcome.isMismatch, sanitized(error) != error else { return outcome }

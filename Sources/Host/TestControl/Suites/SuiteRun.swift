@@ -145,7 +145,7 @@ package final class SuiteRun {
       }
     }
     if let image = host.processes.image, let root = host.processes.machine?.root {
-      writtenFiles = image.writtenFiles(around: directory, in: root).mapValues(host.secrets.masked(file:))
+      writtenFiles = image.writtenFiles(around: directory, in: root).mapValues(host.secrets.masked(bytes:))
     }
     faults.stopAll { _ in }
     isFinished = true
