@@ -19,7 +19,7 @@ package struct Slurm {
   /// The user's options for `sbatch`.
   private let sbatch: [String]
   /// The arguments of the command, which each task repeats.
-  private let arguments: [String]
+  package var arguments: [String]
 
   package init(shards: Int, sbatch: [String], arguments: [String]) {
     self.shards = shards
