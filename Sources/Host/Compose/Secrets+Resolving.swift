@@ -16,14 +16,20 @@ extension Secrets {
     var tables = [variables.values]
     for path in sources.envFiles { tables.append(try variables.read(file: path)) }
     for text in sources.references {
+      if let reference = SecretReference(parsing: text) {
+        guard let value = reference.value(in: tables[0]) else {
+          throw field.error(Self.missing(reference.name, in: "the environment"))
+        }
+        define(text, as: value)
+        mask(value)
+        continue
+      }
       guard let reference = VariableReference(parsing: text), tables.indices.contains(reference.file ?? 0) else {
         throw field.error("found \(quoted(text)); expected a reference such as env:TOKEN")
       }
       guard let value = tables[reference.file ?? 0][reference.name] else {
         let source = reference.file.map { sources.envFiles[$0 - 1] } ?? "the environment"
-        throw field.error(
-          "\(reference.name) has no value; set it in \(source) as for the original run, because results do not store it"
-        )
+        throw field.error(Self.missing(reference.name, in: source))
       }
       var part = value
       if let number = reference.word {
@@ -35,7 +41,7 @@ extension Secrets {
       }
       define(text, as: part)
       mask(value)
-      mask(part)
+      if part != value { mask(part) }
     }
     for path in sources.secretFiles {
       let data = try? ConfinedPath(path, below: "/").open(O_RDONLY | O_NONBLOCK).read(

@@ -16,7 +16,9 @@ package struct ScenarioFile: Sendable {
 }
 
 extension Scenario {
-  package func printWarnings(_ path: String) { Self.warn(cluster.program.processes?.notes ?? [], path) }
+  package func printWarnings(_ path: String) {
+    Self.warn((cluster.program.processes?.notes ?? []) + [changedVariablesNote].compactMap(\.self), path)
+  }
 
   private static func warn(_ notes: [String], _ path: String) {
     for note in notes { Terminal.warnOnce("\(path): \(note)") }

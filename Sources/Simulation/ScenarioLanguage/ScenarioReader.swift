@@ -88,7 +88,9 @@ package enum ScenarioReader {
       let compose = try Catalog.compose(neededAt: tree.location)
       remaining = try compose.translate(&tree, settings: settings)
     }
-    for setting in remaining { try tree.set(setting.key, to: setting.value) }
+    for (key, value) in remaining {
+      if key == Secrets.referencesKey { try tree.addReferences(value) } else { try tree.set(key, to: value) }
+    }
     var known = FaultCache()
     return try scenario(tree, &known, onPoint, guest)
   }
@@ -182,6 +184,9 @@ package enum ScenarioReader {
     if let variables {
       let compose = try Catalog.compose(neededAt: variables.keyLocation)
       settings.secrets = try compose.secrets(from: Secrets.keys.read(variables), at: variables)
+      if let saved = try variables.inner("checksum")?.text("a string"), !settings.secrets.values.isEmpty {
+        settings.secrets.haveChanged = saved != settings.secrets.checksum
+      }
     }
     settings.privileges = TrustBoundary.current.privileges
     program.settings = settings

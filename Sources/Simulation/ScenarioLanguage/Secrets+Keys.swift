@@ -1,5 +1,6 @@
 import FaultlineConfiguration
 import FaultlinePrimitives
+import FaultlineScenarios
 import FaultlineSystem
 
 /// Parsing and serialization of the scenario's `variables` section.
@@ -25,9 +26,44 @@ extension Secrets {
   /// The `variables` section; nil if the scenario has no secrets.
   var written: Tree? {
     guard sources != Sources() else { return nil }
+    return Tree.map(Self.keys.write(sources) + [(key: "checksum", value: .string(checksum))])
+  }
+
+  var checksum: String {
     var digest = Digest()
     for (reference, value) in values.sorted(by: <) { digest.fold(bytes: Array("\(reference)=\(value)".utf8)) }
-    let checksum = Tree.string(String(digest.hexadecimal.prefix(8)))
-    return Tree.map(Self.keys.write(sources) + [(key: "checksum", value: checksum)])
+    return String(digest.hexadecimal.prefix(8))
+  }
+
+  /// The key of the references. A setting adds to this list, because the scenario's strings still need their own.
+  package static let referencesKey = "variables.references"
+}
+
+extension Tree {
+  /// Applies a setting of `Secrets.referencesKey`.
+  mutating func addReferences(_ value: String) throws(ScenarioError) {
+    func references() -> [Tree] { whole.inner("variables")?.inner("references")?.elements.map(\.value) ?? [] }
+    let own = references()
+    try set(Secrets.referencesKey, to: value)
+    let all = own + references().filter { added in !own.contains { $0.content == added.content } }
+    try set(Secrets.referencesKey, at: location, to: Tree(location: location, content: .list(all)))
+    // The checksum does not cover the added references.
+    if all.count > own.count, let section = whole.inner("variables") {
+      try set("variables", at: section.keyLocation, to: section.value.without("checksum"))
+    }
+  }
+}
+
+extension Scenario {
+  /// A warning if the scenario was saved with other values of its variables; nil otherwise.
+  package var changedVariablesNote: String? {
+    guard let secrets = (cluster.program.settings as? any SandboxedSettings)?.secrets, secrets.haveChanged else {
+      return nil
+    }
+    // The secrets of a command are last, and matter more than the rest of the user's environment.
+    let references = secrets.sources.references.reversed()
+    let names: [String] = references.map { $0.split(separator: ":").dropFirst().prefix(1).joined() }
+    let suspects: [String] = names.count > 6 ? names.prefix(5) + ["another variable"] : names
+    return "\(alternatives(suspects)) has another value than in the original run, so this run may differ"
   }
 }
