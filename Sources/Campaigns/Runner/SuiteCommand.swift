@@ -9,6 +9,7 @@ import Foundation
 
 /// A test command of the user, such as `pytest tests`, which is to run in the simulation as it would in their shell.
 package struct SuiteCommand {
+  private let command: ConcealedCommand
   private var arguments: [String]
   private let directory = FileManager.default.currentDirectoryPath
   private let environment = ProcessInfo.processInfo.environment
@@ -23,8 +24,10 @@ package struct SuiteCommand {
   /// Finds the program of a nonempty command. Without a scenario, also builds the tests.
   ///
   /// - Throws: `CommandError` if there is no such program, or if the build fails.
-  package init(_ arguments: [String], isAlone: Bool) throws {
+  package init(_ command: ConcealedCommand, isAlone: Bool) throws {
+    self.command = command
     self.isAlone = isAlone
+    let arguments = command.arguments
     // The command `faults` exists only in the simulation, so a shell has to find it there.
     self.arguments = arguments[0] == "faults" ? ["sh", "-c", "exec \"$@\"", "sh"] + arguments : arguments
     let name = self.arguments[0]
@@ -40,7 +43,7 @@ package struct SuiteCommand {
     isNamedByEnvironment = (activated + searched).contains(program.parentPath)
     guard isAlone else { return }
     programDirectories += searched.filter(\.isDirectory)
-    let build = TestBuild(self.arguments, in: directory)
+    let build = TestBuild(self.arguments, of: command, in: directory, masking: secrets)
     self.arguments = try build.perform()
     builtTests = [build.directory]
   }
@@ -65,16 +68,18 @@ package struct SuiteCommand {
   package var settings: [String] {
     func list(_ texts: [String]) -> Tree { .list(texts.map(Tree.string)) }
     let variables = isAlone ? userVariables : programVariables
-    let references = variables.filter { $1 == Self.reference(to: $0) }.keys.sorted().map { "env:\($0)" }
+    let references =
+      variables.filter { $1 == Self.reference(to: $0) }.keys.sorted().map { "env:\($0)" }
+      + command.references.map(\.text)
     let suite = Tree.map([
-      ("command", list(arguments.map(\.escapingPlaceholders))), ("directory", .string(directory)),
+      ("command", list(arguments.map(command.escaped))), ("directory", .string(directory)),
       ("mounts", list(mounts)),
       ("environment", .map(sorting: variables.mapValues(Tree.string))),
     ])
     return [
       "cluster.server.client={suite: \(suite)}", "workload={type: suite}", "faults=[]", "hunt={}", "sweep={}",
       "expect=[safety]", "duration=10ms", "heal_at=10ms",
-    ] + (references.isEmpty ? [] : ["variables={references: \(list(references))}"])
+    ] + (references.isEmpty ? [] : ["\(Secrets.referencesKey)=\(list(references))"])
   }
 
   private var programVariables: [String: String] {
@@ -95,8 +100,7 @@ package struct SuiteCommand {
   private var userVariables: [String: String] {
     var variables = ["PWD": directory.escapingPlaceholders]
     for (name, value) in environment where !Self.sessionVariable.matches(name) {
-      let isPublic =
-        ["PATH", "LANG", "LC_ALL", "TZ", "USER", "LOGNAME"].contains(name) || !Self.paths(in: value).isEmpty
+      let isPublic = Assignment(name: name, value: value).isPublic
       variables[name] = isPublic ? value.escapingPlaceholders : Self.reference(to: name)
     }
     return variables
@@ -104,13 +108,13 @@ package struct SuiteCommand {
 
   private static func reference(to name: String) -> String { "${env:\(name)}" }
 
-  /// Returns the existing files in a value that consists of paths, such as that of `PYTHONPATH`.
-  private static func paths(in value: String) -> [String] {
-    let parts = value.split(separator: ":").map(String.init)
-    guard !value.contains("://"), parts.allSatisfy({ $0.hasPrefix("/") || CommandResolver.exists($0) }) else {
-      return []
+  /// The secrets of the command and of the user's variables.
+  private var secrets: Secrets {
+    var secrets = command.secrets
+    for (name, text) in userVariables where text == Self.reference(to: name) {
+      secrets.mask(environment[name] ?? "")
     }
-    return parts.filter(CommandResolver.exists).map { absolutePath($0, in: "") }
+    return secrets
   }
 
   private static let systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -136,7 +140,7 @@ package struct SuiteCommand {
     let named = environment.filter { !Self.sessionVariable.matches($0.key) && $0.key != "PATH" }.values
     let outside = arguments.dropFirst().filter { $0.hasPrefix("/") || $0.hasPrefix("../") }
     let linked = FileTree.names(in: directory).compactMap { resolvedPath("\(directory)/\($0)") }
-    return repositories + linked + (named + outside + builtTests + editablePackages).flatMap(Self.paths)
+    return repositories + linked + (named + outside + builtTests + editablePackages).flatMap(Assignment.paths)
   }
 
   /// The directories that `pip install --editable` has added to the Python of the command.

@@ -19,8 +19,13 @@ struct TestBuild {
   /// `env` and its assignments, if the command begins with them.
   private let prefix: [String]
   private let command: [String]
+  /// Resolves the references in the arguments.
+  private let source: ConcealedCommand
+  private let secrets: Secrets
 
-  init(_ arguments: [String], in project: String) {
+  init(_ arguments: [String], of source: ConcealedCommand, in project: String, masking secrets: Secrets) {
+    self.source = source
+    self.secrets = secrets
     directory = "\(ImageCache.directory)/tests/\(Symptom.hash(of: "\(project) \(arguments)"))"
     let assignments = arguments.dropFirst().prefix { $0.contains("=") }
     prefix = arguments[0].hasSuffix("/env") ? [arguments[0]] + assignments : []
@@ -55,11 +60,13 @@ struct TestBuild {
     func records() -> [String] { FileTree.names(in: directory).filter { $0.hasSuffix(".command") } }
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     for name in records() { unlink("\(directory)/\(name)") }
+    // The records have the arguments, and therefore their secrets.
+    defer { for name in records() { unlink("\(directory)/\(name)") } }
     try build([go, "test", "-v", "-exec", "/bin/sh -c '\(Self.goRecorder)' '\(directory)'"] + options)
     let lines = try records().map { name in
       let words = try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8).split(separator: "\0")
-      return
-        "cd \(String(words[0]).shellQuoted) && \(Invocation.shell(words.dropFirst().map(String.init))) || code=1"
+      let test = [String(words[1])] + words.dropFirst(2).map { source.concealed(String($0)) }
+      return "cd \(String(words[0]).shellQuoted) && \(Invocation.shell(test)) || code=1"
     }
     guard !lines.isEmpty else { throw CommandError(.badInput, "`go test` found no test files") }
     return (["code=0"] + lines.sorted() + ["exit $code"]).joined(separator: "\n")
@@ -67,10 +74,10 @@ struct TestBuild {
 
   private func build(_ arguments: [String]) throws {
     Terminal.log("Building the tests.\n")
-    let tool = try ChildProcess(prefix + arguments, errors: .output)
+    let tool = try ChildProcess((prefix + arguments).map(source.revealed), errors: .output)
     let output = tool.rest()
     guard tool.wait().status != 0 else { return }
-    Terminal.log(output.sanitized + "\n")
+    Terminal.log(secrets.masked(output).sanitized + "\n")
     throw CommandError(.badInput, "cannot build the tests; the output above says why")
   }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineConfiguration
 import FaultlineProcesses
+import FaultlineRunner
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
@@ -70,14 +71,23 @@ struct InitCommand: ParsableCommand {
     }
   }
 
-  func run() throws {
+  mutating func run() throws {
     guard !FileManager.default.fileExists(atPath: path) else {
       throw CommandError(.badInput, "\(path) already exists; remove it or choose another name")
+    }
+    let concealed = try ConcealedCommand(command)
+    command = concealed.arguments
+    if workload != nil, let secret = concealed.references.first {
+      throw CommandError(
+        .badInput,
+        "the command has a secret, \(secret.name), which a scenario with --workload would have to store; "
+          + "let the program read it from a file")
     }
     guard command.isEmpty || image != nil || CommandResolver.resolve(command, in: "") != nil else {
       throw CommandError(.badInput, "there is no program '\(command[0])'; expected an executable file")
     }
-    let text = try workload.map(scenario) ?? serverScenario()
+    concealed.export(isQuiet: false)
+    let text = try workload.map(scenario) ?? serverScenario() + Self.variables(concealed.references)
     // Validate the scenario before writing it.
     _ = try ScenarioReader.read(text: text, file: path)
     try OutputFile.write(text.utf8, to: path, createsDirectory: true)
@@ -218,6 +228,15 @@ extension InitCommand {
       expect: [safety]
       \(workload ?? Self.requests(to: "n1"))
       \(Self.rest)
+      """
+  }
+
+  private static func variables(_ references: [SecretReference]) -> String {
+    guard !references.isEmpty else { return "" }
+    return """
+      # Each run reads the secrets of the command from the variables with these names.
+      variables: {references: \(CanonicalYAML.list(references.map(\.text).map(CanonicalYAML.quoted)))}
+
       """
   }
 

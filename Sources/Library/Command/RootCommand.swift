@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineConfiguration
+import FaultlineSystem
 
 /// The top-level `faultline` command. This module parses arguments and prints results.
 struct RootCommand: AsyncParsableCommand {
@@ -35,6 +36,10 @@ struct RootCommand: AsyncParsableCommand {
 
   static func main() async {
     let arguments = Array(CommandLine.arguments.dropFirst())
+    if let message = rejection(ofCommandIn: arguments) {
+      Terminal.logError(message)
+      exit(withError: ExitCode.validationFailure)
+    }
     var command: any ParsableCommand
     do {
       let resolvedArguments = arguments.map {
@@ -54,6 +59,17 @@ struct RootCommand: AsyncParsableCommand {
     } catch {
       exit(withError: ExitCode.reporting(error) ?? error)
     }
+  }
+
+  /// Returns an error message if a campaign is given a command after `--`. Its words would be taken for paths, and
+  /// each would be printed in an error, secrets included.
+  private static func rejection(ofCommandIn arguments: [String]) -> String? {
+    guard let name = arguments.first, ["sweep", "hunt", "crashes"].contains(name) else { return nil }
+    let words = arguments.drop { $0 != "--" }.dropFirst()
+    guard words.contains(where: { !ScenarioFiles.isScenario($0) && !CommandResolver.exists($0) }) else {
+      return nil
+    }
+    return "'faultline \(name)' takes no command after --; put it in the scenario (see docs/how-to/tests.md)"
   }
 
   /// Returns a more helpful error message for an unknown command or for an option that belongs to another command.

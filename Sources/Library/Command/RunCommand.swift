@@ -109,8 +109,10 @@ package struct RunCommand: AsyncParsableCommand {
 
   package mutating func run() async throws {
     try campaign.begin()
-    let suite = try tests.isEmpty ? nil : SuiteCommand(tests, isAlone: isAlone)
-    guard !campaign.needsStore else { return try runWithStore(suite) }
+    let command = try ConcealedCommand(tests)
+    command.export(isQuiet: campaign.output.quiet)
+    let suite = try tests.isEmpty ? nil : SuiteCommand(command, isAlone: isAlone)
+    guard !campaign.needsStore else { return try runWithStore(suite, command) }
     let applied = try allSettings(with: suite)
     settings.texts = try OTelEnvironment().settings() + settings.texts
     let files = try ScenarioFiles.read(paths, settings: applied)
@@ -118,7 +120,8 @@ package struct RunCommand: AsyncParsableCommand {
     var runner = Runner(
       files, seed: seed, seeds: seeds?.seeds, settings: applied, jobs: campaign.jobs.count, until: campaign.deadline
     )
-    runner.replayArguments = settings.texts.flatMap { ["--set", $0] } + (tests.isEmpty ? [] : ["--"] + tests)
+    runner.replayArguments =
+      settings.texts.flatMap { ["--set", $0] } + (tests.isEmpty ? [] : ["--"] + command.arguments)
     let count = runner.runs.count
     guard !logging.log || count == 1 else {
       throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(count), "run"))")
@@ -148,13 +151,15 @@ package struct RunCommand: AsyncParsableCommand {
   }
 
   /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
-  private func runWithStore(_ suite: SuiteCommand?) throws {
+  private func runWithStore(_ suite: SuiteCommand?, _ command: ConcealedCommand) throws {
     let texts = try allSettings(with: suite)
     let grid = try SweepGrid.read(
       paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
     for scenario in grid.pointsWithProcesses.joined() { try suite?.checkSymlinks(for: scenario) }
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
-    try campaign.sweep(grid, campaign.options(in: out))
+    var options = try campaign.options(in: out)
+    options.slurm?.arguments = CommandLine.arguments.dropFirst().dropLast(tests.count) + command.arguments
+    try campaign.sweep(grid, options)
   }
 
   private func options(keeping artifacts: Artifacts) -> RunOptions {
