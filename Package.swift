@@ -28,6 +28,9 @@ let recordsProfile = Context.environment["FAULTLINE_RECORD_PROFILE"] != nil
 let commit = Context.environment["FAULTLINE_COMMIT"].flatMap { $0.isEmpty ? nil : $0 }
 /// Warnings are errors only in Faultline's own CI, so that a new compiler warning cannot break a user's build.
 let isCI = Context.environment["FAULTLINE_CI"] != nil
+/// Set by the launcher if it uses the native build system. Swift Build fails if a target's flags contain `-wmo`, and a
+/// manifest cannot tell which build system reads it.
+let compilesWholeModules = Context.environment["FAULTLINE_WHOLE_MODULE"] == "1"
 
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
@@ -63,10 +66,12 @@ func frontend(_ flags: String...) -> [String] { flags.flatMap { ["-Xfrontend", $
 
 func debugFlags(of path: String) -> [String] {
   // One job for each module takes 40 % less time than one for each batch of files.
-  var flags = ["-wmo", "-disable-batch-mode", "-num-threads", "1", "-index-ignore-system-modules"]
+  var flags = compilesWholeModules ? ["-wmo", "-disable-batch-mode", "-num-threads", "1"] : []
+  flags += ["-index-ignore-system-modules"]
   #if compiler(>=6.3)
   // These save a fifth of the time. In a release build, the compiler still verifies its own output.
-  flags += frontend("-enable-single-module-llvm-emission", "-sil-verify-none", "-disable-llvm-verify")
+  if compilesWholeModules { flags += frontend("-enable-single-module-llvm-emission") }
+  flags += frontend("-sil-verify-none", "-disable-llvm-verify")
   #endif
   // The optimizer removes most variables, and describing the others to a debugger would slow it down.
   if hot.contains(path) { flags += ["-O"] + frontend("-gline-tables-only") }

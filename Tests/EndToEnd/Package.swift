@@ -3,9 +3,13 @@
 // does not compile them. Run them with `./faultline test EndToEnd`.
 import PackageDescription
 
+/// Set by the launcher if it uses the native build system. Swift Build fails with these flags.
+let wholeModule: [SwiftSetting] =
+  Context.environment["FAULTLINE_WHOLE_MODULE"] == "1"
+  ? [.unsafeFlags(["-wmo", "-disable-batch-mode", "-num-threads", "1", "-no-emit-module-separately-wmo"])] : []
+
 let settings: [SwiftSetting] =
-  [.unsafeFlags(["-wmo", "-disable-batch-mode", "-num-threads", "1", "-no-emit-module-separately-wmo"])]
-  + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
+  wholeModule + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
 let package = Package(
   name: "EndToEnd", targets: [.testTarget(name: "EndToEndTests", path: "Tests", swiftSettings: settings)])

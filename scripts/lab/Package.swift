@@ -15,13 +15,17 @@ let mainPackageName: String = {
   return String(characters)
 }()
 
+/// Set by the launcher if it uses the native build system. Swift Build fails with these flags.
+let wholeModule: [SwiftSetting] =
+  Context.environment["FAULTLINE_WHOLE_MODULE"] == "1"
+  ? [.unsafeFlags(["-wmo", "-disable-batch-mode", "-num-threads", "1", "-no-emit-module-separately-wmo"])] : []
+
 let settings: [SwiftSetting] =
   [
     .enableUpcomingFeature("ExistentialAny"),
     // The tools use the `package` declarations of the main package, so they are compiled as a part of it.
     .unsafeFlags(["-package-name", mainPackageName]),
-    .unsafeFlags(["-wmo", "-disable-batch-mode", "-num-threads", "1", "-no-emit-module-separately-wmo"]),
-  ] + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
+  ] + wholeModule + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
 /// The two libraries bring all other modules with them. SwiftPM compiles a target again only if a direct dependency has
 /// changed, which would leave the tools with old layouts of types. The executable changes whenever any module does.
