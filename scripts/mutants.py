@@ -26,9 +26,11 @@ REGRESSIONS = ROOT / "Tests/Regressions"
 # A copy of the package with all mutants in it.
 TREE = ROOT / ".build/mutants"
 PROGRAM = TREE / ".build/debug/faultline"
+# The native build system makes one test executable for each package, and Swift Build one for each test target.
 TESTS = [
-    TREE / ".build/debug/faultlinePackageTests.xctest",
-    TREE / ".build/end-to-end/debug/EndToEndPackageTests.xctest",
+    TREE / products / pattern
+    for products in (".build/debug", ".build/end-to-end/debug")
+    for pattern in ("*PackageTests.xctest", "*Tests-test-runner")
 ]
 REGRESSION_SEEDS = 2
 TEST_TIMEOUT_SECONDS = 900
@@ -231,7 +233,7 @@ def test_outcome(name, pattern):
     options = ["--testing-library", "swift-testing", "--no-parallel", f"--filter={pattern}"]
     environment = os.environ | {"MUTANT": name, "FAULTLINE_TESTS": "all", "FAULTLINE_EXECUTABLE": PROGRAM}
     output = b""
-    for executable in TESTS:
+    for executable in [found for path in TESTS for found in sorted(path.parent.glob(path.name))]:
         command = ["timeout", str(TEST_TIMEOUT_SECONDS), executable, *options]
         done = subprocess.run(command, cwd=TREE, env=environment, capture_output=True)
         output += done.stdout + done.stderr

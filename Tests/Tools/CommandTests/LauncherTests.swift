@@ -26,7 +26,7 @@ struct LauncherTests {
           #!/bin/sh
           [ -z "$LIST_FAILS" ] || exit 139
           [ "$3" != --list-tests ] || exec printf 'StorageTests.A/a()\\nRaftTests.B/b()\\n'
-          echo "$FAULTLINE_TESTS" "$@" >>../runs
+          echo "$FAULTLINE_TESTS" "${0##*/}" "$@" >>../runs
           cat ../results
           exit "$(cat ../code)"
           """, as: "\(directory)/bin/tests")
@@ -34,15 +34,25 @@ struct LauncherTests {
         script: """
           #!/bin/sh
           [ "$1" = build ] || { echo "Swift version 6.2"; exit; }
-          echo "$@" >>../builds
+          products=.build/native/$3
+          case "$*" in
+            *--version) [ -z "$LACKS_NATIVE" ]; exit ;;
+            *swiftbuild*) products=$PWD/.build/out/Products/Debug-linux ;;
+          esac
+          case "$*" in *--show-bin-path) echo "$products"; exit ;; esac
+          echo "whole=$FAULTLINE_WHOLE_MODULE" "$@" >>../builds
           echo "[3/7] Compiling Storage Journal.swift"
           sleep "${BUILD_SECONDS:-0}"
           [ -z "$BUILD_FAILS" ] || { echo "error: no such module"; exit 1; }
           [ -z "$EDIT" ] || echo "$EDIT" >Sources/a.swift
-          mkdir -p .build/$3
-          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "$3 ${FAULTLINE_COMMIT:-unknown}" >.build/$3/faultline
-          chmod +x .build/$3/faultline
-          ln -sf "\(directory)/bin/tests" .build/$3/faultlinePackageTests.xctest
+          mkdir -p $products
+          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "$3 ${FAULTLINE_COMMIT:-unknown}" >$products/faultline
+          chmod +x $products/faultline
+          case "$*" in
+            *swiftbuild*) runners='StorageTests-test-runner RaftTests-test-runner' ;;
+            *) runners=faultlinePackageTests.xctest && ln -sfn native/$3 .build/$3 ;;
+          esac
+          for runner in $runners; do ln -sf "\(directory)/bin/tests" $products/$runner; done
           """, as: "\(directory)/bin/swift")
     }
 
@@ -56,7 +66,7 @@ struct LauncherTests {
         ["-c", command], in: directory,
         environment: [
           "PATH": "\(directory)/bin:/usr/local/bin:/usr/bin:/bin", "FAULTLINE_CI": "",
-          "FAULTLINE_PROGRESS_INTERVAL": "0.1",
+          "FAULTLINE_PROGRESS_INTERVAL": "0.1", "FAULTLINE_BUILD_SYSTEM": "",
         ],
         program: "/bin/sh")
       #expect(result.status == 0, "\(command): \(result.errors)")
@@ -139,6 +149,55 @@ struct LauncherTests {
       #expect(copy.builds == 2)
       try copy.write("two", to: "home/Sources/a.swift")
       #expect(try copy.shell("home/faultline run x") == "debug unknown home/faultline run x")
+    }
+  }
+
+  @Test(
+    "The launcher prefers the native build system, and asks only that one for whole modules",
+    arguments: [
+      ("home/faultline run x", "native"),
+      ("LACKS_NATIVE=1 home/faultline run x", "swiftbuild"),
+      ("FAULTLINE_WHOLE_MODULE=1 FAULTLINE_BUILD_SYSTEM=swiftbuild home/faultline run x", "swiftbuild"),
+      ("home/faultline build --build-system swiftbuild", "swiftbuild"),
+    ])
+  func buildSystem(command: String, expected: String) throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let build = try Copy(in: directory).shell("\(command) >/dev/null && cat builds")
+      #expect(build.contains("--build-system \(expected)"))
+      #expect(build.hasPrefix("whole=1") == (expected == "native"))
+    }
+  }
+
+  @Test("Only the native build system gets `-wmo` for the packages of `live`", arguments: ["native", "swiftbuild"])
+  func liveFlags(system: String) throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let command = "BUILD_FAILS=1 FAULTLINE_BUILD_SYSTEM=\(system) home/faultline live; cat builds"
+      let build = try Copy(in: directory).shell(command)
+      #expect(build.contains("--traits Live") && build.contains("-wmo") == (system == "native"))
+    }
+  }
+
+  @Test("The launcher builds again if another build system is chosen, and rejects an unknown one")
+  func changedBuildSystem() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      for (system, builds) in [("", 1), ("native", 1), ("swiftbuild", 2), ("", 2), ("native", 3)] {
+        let output = try copy.shell("FAULTLINE_BUILD_SYSTEM=\(system) home/faultline run x")
+        #expect(output == "debug unknown home/faultline run x" && copy.builds == builds)
+      }
+      let output = try copy.shell("FAULTLINE_BUILD_SYSTEM=make home/faultline run x 2>&1; echo $?")
+      #expect(output.hasSuffix("expected native or swiftbuild\n64"))
+    }
+  }
+
+  @Test("With Swift Build, `test` uses the test runner of the area")
+  func runnerOfArea() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      try copy.write("✔ Test a() passed after 1 seconds.\n", to: "results")
+      try copy.write("0", to: "code")
+      let runs = try copy.shell("LACKS_NATIVE=1 home/faultline test storage >/dev/null && cat runs")
+      #expect(runs.hasPrefix("short StorageTests-test-runner ") && !runs.contains("Raft"))
     }
   }
 
