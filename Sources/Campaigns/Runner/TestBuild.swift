@@ -36,7 +36,8 @@ struct TestBuild {
     case ("cargo", "test") where !options.contains("--doc"): try build([program, "test", "--no-run"] + options)
     case ("swift", "test"):
       let advice =
-        "run `swift build --build-tests`, and pass `.build/debug/*.xctest --testing-library swift-testing`"
+        "run `swift build --build-tests`, and pass `TESTS --testing-library swift-testing`, where TESTS is "
+        + "a `*-test-runner` or `*.xctest` in the directory that `swift build --show-bin-path` prints"
       throw CommandError(.usage, "`swift test` would compile its manifest for each seed; \(advice)")
     // Without this option, a Go test binary reports only failures.
     case _ where Installation.isGoTest(program):
