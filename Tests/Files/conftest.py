@@ -55,7 +55,9 @@ class Project:
         done = subprocess.run(
             ["sh", "-c", f'"$0" {command}', program], cwd=self.path, capture_output=True, text=True, timeout=600
         )
-        assert exits is None or done.returncode == exits, f"{command}: {done.returncode}: {done.stdout}{done.stderr}"
+        assert exits is None or done.returncode == exits, (
+            f"{command}: {done.returncode}: {done.stdout}{done.stderr}"
+        )
         return done
 
     def write(self, name, content):

@@ -31,7 +31,10 @@ COMMANDS = {
     "check": (FAILED_RUN, "check given/stale/60-????????/history.jsonl --report check.html"),
     "shrink": (None, f"shrink stale.yaml --for 1ms {QUICK}"),
     "compare": (SWEEP, "compare given given --quiet --report comparison.html"),
-    "baseline": (None, f"compare tiny.yaml --baseline duration=2s --seeds 1..2 {QUICK} --out out --report table.md"),
+    "baseline": (
+        None,
+        f"compare tiny.yaml --baseline duration=2s --seeds 1..2 {QUICK} --out out --report table.md",
+    ),
     "csv": (SWEEP, "export given --csv tables"),
     "series": (FAILED_RUN, "export given/stale/60-???????? --csv tables"),
     "pcap": (None, "export server.yaml --pcap packets.pcap"),

@@ -76,6 +76,16 @@ def test_a_table_goes_only_between_markers(project):
     assert b"\n" not in page.replace(b"\r\n", b"")
 
 
+def test_an_interrupted_log_stays_until_its_seed_runs_again(project):
+    project.write("server.sh", "echo started\nwhile :; do sleep 0.001; done\n")
+    log = "results/runs/server/1-unfinished/output.log"
+    interrupt = f"until [ -s {log} ]; do sleep 0.05; done; kill -TERM $!; wait $!"
+    project.run(f"run server.yaml --quiet --set duration=100h & {interrupt}", exits=130)
+    assert "started" in (project / log).read_text()
+    project.run("run server.yaml --quiet --no-report --set duration=10ms")
+    assert not (project / log).exists()
+
+
 def test_a_report_can_go_to_redirected_standard_output(project):
     project.write("log", "earlier\n")
     project.run(f"run tiny.yaml {QUICK} --artifacts none --junit /dev/stdout >>log")

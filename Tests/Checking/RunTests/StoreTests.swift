@@ -1,5 +1,6 @@
 import FaultlineCompression
 import FaultlineRun
+import FaultlineSystem
 import Foundation
 import Testing
 
@@ -13,6 +14,8 @@ struct StoreTests {
     try body(directory)
   }
 
+  private static func names(in run: String) throws -> [String] { try OutputDirectory(run).items().map(\.name) }
+
   static let digest = "0123456789abcdef0123456789abcdef"
 
   @Test("A run's directory is named after its scenario, seed and digest, and no other files are left")
@@ -24,8 +27,7 @@ struct StoreTests {
         [.init("summary.json", Array("{}".utf8)), .init("history.jsonl", [])], scenario: "s", seed: 7,
         digest: Self.digest)
       #expect(runPath == "\(root)/s/7-01234567")
-      #expect(
-        try FileManager.default.contentsOfDirectory(atPath: runPath).sorted() == ["history.jsonl", "summary.json"])
+      #expect(try Self.names(in: runPath) == ["history.jsonl", "summary.json"])
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
     }
   }
@@ -50,7 +52,7 @@ struct StoreTests {
       try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/notes.txt"))
       _ = try store.write([.init("ledger.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
       let runPath = try store.write([.init("ledger.json.gz", [2])], scenario: "s", seed: 7, digest: Self.digest)
-      #expect(try FileManager.default.contentsOfDirectory(atPath: runPath) == ["ledger.json.gz"])
+      #expect(try Self.names(in: runPath) == ["ledger.json.gz"])
       #expect(FileManager.default.contents(atPath: "\(root)/notes.txt") == Data("mine".utf8))
     }
   }
@@ -90,7 +92,7 @@ struct StoreTests {
     }
   }
 
-  @Test("A symbolic link at a run's path is replaced, not followed")
+  @Test("A symbolic link at a run's path is neither followed nor replaced")
   func symbolicLink() throws {
     try Self.within { root in
       let store = RunStore(root: root)
@@ -101,7 +103,7 @@ struct StoreTests {
       try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/elsewhere/notes.txt"))
       try manager.createSymbolicLink(atPath: "\(root)/s/7-01234567", withDestinationPath: "\(root)/elsewhere")
       let runPath = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
-      #expect(try manager.contentsOfDirectory(atPath: runPath) == ["summary.json"])
+      #expect(try runPath == "\(root)/s/7-01234567-2" && Self.names(in: runPath) == ["summary.json"])
       #expect(try manager.contentsOfDirectory(atPath: "\(root)/elsewhere") == ["notes.txt"])
     }
   }

@@ -80,11 +80,6 @@ struct TapeTests {
       "t:1:1: the tape is corrupt; expected a header line with tape, version, scenario, seed and fingerprint"
     ),
     (
-      "another format",
-      { ["{\"tape\":2,\"version\":\"v\",\"scenario\":\"s\",\"seed\":1,\"fingerprint\":\"f\"}"] + $0.dropFirst() },
-      "t:1:1: unsupported replay file version 2; expected version 1"
-    ),
-    (
       "rubbish", { [$0[0], "\u{0}\u{1}"] + $0.dropFirst() },
       "t:2:1: the tape is corrupt; expected a JSON object"
     ),

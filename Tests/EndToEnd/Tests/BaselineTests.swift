@@ -39,7 +39,8 @@ struct BaselineTests {
       let result = try Tool.run(
         ["compare", "\(directory)/quick.yaml", "--seeds", "1..2", "--out", "\(directory)/p", "--report"]
           + ["\(directory)/none/page.md"] + Self.slow)
-      #expect(result.status == 74 && result.errors == "error: \(directory)/none/page.md: cannot write the file\n")
+      let reason = "cannot write the file: No such file or directory"
+      #expect(result.status == 74 && result.errors == "error: \(directory)/none/page.md: \(reason)\n")
       #expect(!FileManager.default.fileExists(atPath: "\(directory)/p"))
     }
   }

@@ -60,7 +60,8 @@ struct CampaignTests {
     arguments: ["run", "sweep", "hunt", "crashes", "results"])
   func staleJUnit(command: String) throws {
     try Tool.within { directory in
-      try "<testsuites/>".write(toFile: "\(directory)/junit.xml", atomically: true, encoding: .utf8)
+      let pass = ["run", Tool.leaderCrash, "--artifacts", "none", "--junit", "junit.xml"]
+      try #require(try Tool.run(pass, in: directory).status == 0)
       #expect(try Tool.run(command, "missing.yaml", "--junit", "junit.xml", in: directory).status == 65)
       #expect(try String(contentsOfFile: "\(directory)/junit.xml", encoding: .utf8).contains("<failure "))
     }

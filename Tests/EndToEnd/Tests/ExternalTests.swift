@@ -139,7 +139,7 @@ struct ExternalTests {
       let shown = page.components(separatedBy: "```yaml\n")[1].components(separatedBy: "```")[0]
       for line in shown.split(separator: "\n") { #expect(scenario.contains(line)) }
       #expect(
-        try Tool.run("init", "echo.yaml", "--workload", "echo", "--", "python3", "node.py", in: directory).status
+        try Tool.run("init", "echo.yaml", "--workload", "echo", "--", "python3", "other.py", in: directory).status
           == 65
       )
     }

@@ -179,12 +179,14 @@ struct FindingTests {
     let idle = try project.read("store.yaml").replacing("name: store", with: "name: idle")
       .replacing("/scenario/store", with: "sleep 1000")
     try project.write(idle, to: "idle.yaml")
-    try project.write("mine", to: "finding-7.yaml")
+    try FileManager.default.createDirectory(
+      atPath: "\(project.directory)/finding-7", withIntermediateDirectories: true)
+    try project.write("mine", to: "finding-7/notes")
     let result = try project.states(
       "crashes", "store.yaml", "idle.yaml", "--set=duration=400ms", "--states=0", "--shrink=1ms", "--out=.",
       "--fresh")
     #expect(result == (1, ["lost-write": "new"]))
-    #expect(try project.read("finding-7.yaml") == "mine")
+    #expect(try project.read("finding-7/notes") == "mine")
     #expect(try Tool.run("results", ".", in: project.directory).text.contains("Without a crash, idle"))
   }
 
@@ -278,7 +280,7 @@ struct FindingTests {
       mv updated findings.yaml; exec 9<&-; wait $!
       """
     #expect(try Tool.run(["-c", script], in: project.directory, program: "/bin/sh").status == 1)
-    #expect(try project.read("findings.yaml").contains(/id: "other"(?s:.*)id: "lost-write"/))
+    #expect(try project.read("findings.yaml").contains(/id: other(?s:.*)id: "lost-write"/))
   }
 
   @Test("`crashes` does not pass before it has run all of its trials", .slow)

@@ -14,8 +14,8 @@ struct ReportTests {
     }
   }
 
-  private static func page(_ run: String) throws -> String {
-    try String(contentsOfFile: "\(run)/report.html", encoding: .utf8)
+  private static func page(_ run: String, named name: String = "report") throws -> String {
+    try String(contentsOfFile: "\(run)/\(name).html", encoding: .utf8)
   }
 
   @Test("`report` writes the same HTML as the run itself, from plain or compressed files", .slow)
@@ -85,7 +85,7 @@ struct ReportTests {
       }
       let result = try Tool.run("report", run)
       #expect(result.status == 0, "\(result.errors)")
-      let page = try Self.page(run)
+      let page = try Self.page(run, named: "report-partial")
       #expect(page.contains("Missing data") && page.contains(expectedText))
       #expect(page.contains("leader-crash passed (6"))
       #expect(try Tool.run("report", run, "--text").output.contains(expectedText))
@@ -141,7 +141,7 @@ struct ReportTests {
       }
       try FileManager.default.removeItem(atPath: "\(run)/ledger.json")
       #expect(try Tool.run("report", run).status == 0, "who took part is told by the history")
-      #expect(try Self.page(run).contains("found no ledger.json"))
+      #expect(try Self.page(run, named: "report-partial").contains("found no ledger.json"))
     }
   }
 
@@ -156,7 +156,8 @@ struct ReportTests {
       try (lines.dropLast() + [last]).joined(separator: "\n").write(
         toFile: "\(run)/tape.jsonl", atomically: true, encoding: .utf8)
       #expect(try Tool.run("report", run).status == 0)
-      #expect(try Self.page(run).contains("it was recorded by version 9.9.9, and this is \(version)"))
+      let page = try Self.page(run, named: "report-partial")
+      #expect(page.contains("it was recorded by version 9.9.9, and this is \(version)"))
       let drawing = try Tool.run("report", run, "--svg", "spacetime")
       #expect(drawing.status == 65 && drawing.output.isEmpty && drawing.errors.contains("could not be replayed"))
     }

@@ -113,9 +113,11 @@ struct SecurityTests {
       let result = try project.faultline(command)
       #expect(result.status == 1 && !result.text.contains("finding-1"), "\(result.text)")
     }
-    #expect(try project.faultline(hunt).output.contains("run \(finding)"))
-    let files = try Tool.files(in: directory)
-    #expect(files["finding-1.yaml"] == original && !files.values.contains(Data("PLANTED\n".utf8)))
+    #expect(try project.faultline(hunt).status == 65)
+    try project.shell("rm \(finding)")
+    let output = try project.faultline(hunt).output
+    #expect(try output.contains("run \(finding)") && Tool.files(in: directory)["finding-1.yaml"] == original)
+    try expectNothingPlanted(inRunOf: output, project)
   }
 
   @Test("A sweep suggests neither the commands nor the reports that a project has shipped", .slow)
@@ -129,8 +131,8 @@ struct SecurityTests {
     for command in [sweep, ["results", "out"]] {
       let result = try project.faultline(command)
       #expect(result.text.contains("run compose.yaml") && !result.text.contains("PLANTED"), "\(result.text)")
+      try expectNothingPlanted(inRunOf: result.output, project)
     }
-    #expect(try !Tool.files(in: directory).values.contains(Data("PLANTED\n".utf8)))
     try Tool.query("UPDATE sets SET scenario = 'other'", in: directory)
     #expect(try project.faultline(sweep).errors.contains("found results of 'other'"))
   }
@@ -156,9 +158,16 @@ struct SecurityTests {
   func plantedRun() throws {
     let project = try project()
     try #require(try project.faultline(["run", "compose.yaml"]).status == 0)
-    try project.shell("for run in results/runs/p/*; do touch $run/smallest.yaml; done")
-    try #require(try project.faultline(["run", "compose.yaml"]).status == 0)
-    #expect(try !Tool.files(in: "\(project.directory)/results").keys.contains { $0.hasSuffix("smallest.yaml") })
+    try project.shell("for run in results/runs/p/*; do echo PLANTED >$run/smallest.yaml; done")
+    let result = try project.faultline(["run", "compose.yaml"])
+    try #require(result.status == 0)
+    try expectNothingPlanted(inRunOf: result.output, project)
+  }
+
+  private func expectNothingPlanted(inRunOf output: String, _ project: ComposeProject) throws {
+    let run = try #require(output.firstMatch(of: /\S+\/p\/\d+-[0-9a-f]{8}(?:-\d+)?/), "\(output)").output
+    let files = try Tool.files(in: "\(project.directory)/\(run)")
+    #expect(files["summary.json"] != nil && !files.values.contains(Data("PLANTED\n".utf8)), "\(run)")
   }
 
   @Test(

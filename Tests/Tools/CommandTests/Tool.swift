@@ -90,10 +90,11 @@ struct Tool {
     try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
   }
 
-  /// Returns the contents of every file under a directory, by relative path.
+  /// Returns the contents of every file under a directory, by relative path. Omits the lists of outputs.
   static func files(in directory: String) throws -> [String: Data] {
     var files: [String: Data] = [:]
-    for path in try FileManager.default.subpathsOfDirectory(atPath: directory) {
+    for path in try FileManager.default.subpathsOfDirectory(atPath: directory)
+    where !path.hasSuffix(".faultline-outputs") {
       var isDirectory: ObjCBool = false
       _ = FileManager.default.fileExists(atPath: "\(directory)/\(path)", isDirectory: &isDirectory)
       if !isDirectory.boolValue { files[path] = FileManager.default.contents(atPath: "\(directory)/\(path)") }
@@ -114,7 +115,8 @@ extension Tool {
 
   /// Returns the stored records of a hunt's runs, in order, without their checksums and CPU times.
   static func records(in directory: String) throws -> [String] {
-    let record = "json_remove(substr(record, instr(record, '{')), '$.usage')"
+    let stored = "json_remove(substr(record, instr(record, '{')), '$.usage')"
+    let record = "json_set(\(stored), '$.search', json(json_extract(\(stored), '$.search')))"
     return try query("SELECT \(record) FROM trials JOIN runs ON run = id ORDER BY seed", in: directory)
   }
 }
