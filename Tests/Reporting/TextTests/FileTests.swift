@@ -70,7 +70,7 @@ struct FileTests {
       summary.keys == [
         "scenario", "description", "seed", "version", "verdict", "digest", "virtual_ns", "wall_ns", "events",
         "messages", "operations", "expectations", "violations", "faults", "measures", "marks", "replay",
-        "artifacts",
+        "format", "artifacts",
       ])
     #expect(summary["verdict"]?.string == "violation")
     #expect(summary["messages"]?.keys == ["sent", "delivered", "dropped", "duplicated"])
