@@ -1,5 +1,6 @@
 import ArgumentParser
 import FaultlineExecutor
+import FaultlineRunner
 import FaultlineStrategies
 import FaultlineSystem
 import FaultlineText
@@ -33,7 +34,7 @@ extension CampaignArguments {
     options.writesReports = !noReport
     if engine == .slurm {
       options.slurm = Slurm(
-        shards: shards ?? Self.defaultShards, sbatch: sbatch, arguments: Array(CommandLine.arguments.dropFirst()))
+        shards: shards ?? Self.defaultShards, sbatch: sbatch, arguments: ConcealedSettings.arguments)
     }
     return options
   }

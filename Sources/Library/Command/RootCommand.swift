@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineArtifacts
 import FaultlineConfiguration
+import FaultlineRunner
 import FaultlineSystem
 
 /// The top-level `faultline` command. This module parses arguments and prints results.
@@ -35,7 +36,7 @@ struct RootCommand: AsyncParsableCommand {
     ])
 
   static func main() async {
-    let arguments = Array(CommandLine.arguments.dropFirst())
+    let arguments = ConcealedSettings.arguments
     if let message = rejection(ofCommandIn: arguments) {
       Terminal.logError(message)
       exit(withError: ExitCode.validationFailure)

@@ -158,7 +158,7 @@ package struct RunCommand: AsyncParsableCommand {
     for scenario in grid.pointsWithProcesses.joined() { try suite?.checkSymlinks(for: scenario) }
     if !campaign.output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     var options = try campaign.options(in: out)
-    options.slurm?.arguments = CommandLine.arguments.dropFirst().dropLast(tests.count) + command.arguments
+    options.slurm?.arguments = ConcealedSettings.arguments.dropLast(tests.count) + command.arguments
     try campaign.sweep(grid, options)
   }
 
