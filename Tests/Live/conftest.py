@@ -59,6 +59,25 @@ def background(*words, log, **options):
         )
 
 
+def rejects(directory: pathlib.Path, *words: object) -> tuple[int, str]:
+    """Runs a command that must fail and change nothing in `directory`. Returns its exit code and its one message."""
+
+    def contents() -> dict[pathlib.Path, tuple[int, int, bytes | bool]]:
+        return {
+            path: (path.lstat().st_mode, path.lstat().st_mtime_ns, path.is_file() and path.read_bytes())
+            for path in [directory, *directory.rglob("*")]
+        }
+
+    before = contents()
+    # A server that starts by mistake is killed at the timeout.
+    done = subprocess.run(
+        [*LIVE, *map(str, words)], cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20
+    )
+    assert done.returncode != 0 and done.stderr.count("\n") == 1, done.stderr
+    assert contents() == before
+    return done.returncode, done.stderr
+
+
 def eventually(look, within=60):
     """Polls until the result is truthy, and returns it."""
     deadline = time.monotonic() + within
@@ -89,8 +108,8 @@ def free_port(ports=itertools.count(FIRST_PORT, 7)):
     )
 
 
-def frame(content, name=b"FLBA"):
-    header = name + struct.pack("<BBxxQQI", 1, 0, len(content), len(content), zlib.crc32(content))
+def frame(content, name=b"FLBA", version=1):
+    header = name + struct.pack("<BBxxQQI", version, 0, len(content), len(content), zlib.crc32(content))
     return header + struct.pack("<I", zlib.crc32(header)) + content
 
 

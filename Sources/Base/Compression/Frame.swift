@@ -82,8 +82,9 @@ package enum Frame {
   package static func unwrap(_ frame: [UInt8], as name: StaticString, limit: Int) throws(FormatError) -> [UInt8] {
     guard frame.count >= headerSize else { throw .tooShort(frame.count) }
     guard frame[..<4].elementsEqual(UnsafeBufferPointer(start: name.utf8Start, count: 4)) else { throw .wrongMagic }
-    guard frame[4] == version else { throw .version(frame[4]) }
+    // Every version keeps this checksum in place, so that a damaged version byte is not taken for a later version.
     guard UInt64(checksum(frame[..<28])) == frame.word(at: 28, bytes: 4) else { throw .header }
+    guard frame[4] == version else { throw .version(frame[4]) }
     guard frame[5] <= 1 else { throw .compression(frame[5]) }
     let size = frame.word(at: 8, bytes: 8)
     let stored = frame.word(at: 16, bytes: 8)

@@ -2,17 +2,15 @@ import FaultlineHealing
 import FaultlinePrimitives
 
 /// What the control loop of a live node must know besides its `raft.healing` settings.
-package struct ClusterLayout: Codable, Sendable {
-  package struct Zone: Codable, Sendable {
+package struct ClusterLayout: Sendable {
+  package struct Zone: Sendable {
     package let name: String
-    private let indices: [UInt32]
+    package let nodes: [NodeID]
 
     package init(name: String, nodes: [NodeID]) {
       self.name = name
-      indices = nodes.map(\.rawValue)
+      self.nodes = nodes
     }
-
-    package var nodes: [NodeID] { indices.map { NodeID($0) } }
   }
 
   /// The number of voters to maintain.

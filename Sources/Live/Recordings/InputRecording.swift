@@ -4,6 +4,7 @@ import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import FaultlineSystem
 import Foundation
 
 /// The recorded inputs of a real process, from one start until it exits.
@@ -11,7 +12,29 @@ import Foundation
 /// A file is a sequence of blocks, each a 32-bit length followed by a `Frame`. A recording consists of a header
 /// block followed by step blocks. The last block may be incomplete if the process was killed or is still running.
 package struct InputRecording: Sendable {
+  /// The JSON record in a header block. A change to it, or to the encoding of steps, needs a new format version.
   package struct Header: Codable, Sendable {
+    struct Layout: Codable, Sendable {
+      private struct Zone: Codable, Sendable {
+        let name: String
+        let indices: [UInt32]
+      }
+
+      private let size: Int
+      private let zones: [Zone]
+
+      init(_ layout: ClusterLayout) {
+        size = layout.size
+        zones = layout.zones.map { Zone(name: $0.name, indices: $0.nodes.map(\.rawValue)) }
+      }
+
+      var value: ClusterLayout {
+        ClusterLayout(size: size, zones: zones.map { .init(name: $0.name, nodes: $0.indices.map { NodeID($0) }) })
+      }
+    }
+
+    private let format: Int?
+    /// The version of Faultline that made the recording.
     package let version: String
     package let cluster: String
     package let nodes: [String]
@@ -22,16 +45,17 @@ package struct InputRecording: Sendable {
     /// The `raft` section of the node's configuration as YAML, or nil if the process is a client.
     let raft: String?
     /// The layout that the node's control loop maintains; nil if it has no loop.
-    let layout: ClusterLayout?
+    let layout: Layout?
 
     package init(version: String, cluster: String, nodes: [String], process: Int, seed: UInt64, _ program: RaftKV) {
+      format = InputRecording.format.current
       self.version = version
       self.cluster = cluster
       self.nodes = nodes
       self.process = process
       self.seed = seed
       raft = program.section.map(RaftSettings.keys(nodes).format.write)?.description
-      layout = program.section?.healing.map(ClusterLayout.init)
+      layout = program.section?.healing.map { Layout(ClusterLayout(of: $0)) }
     }
   }
 
@@ -79,6 +103,7 @@ package struct InputRecording: Sendable {
   }
 
   package static let suffix = ".inputs"
+  private static let format: StoredFormat = StoredFormat("recording", current: 1)
 
   package let header: Header
   package private(set) var steps: [Step] = []
@@ -94,16 +119,21 @@ package struct InputRecording: Sendable {
   }
 
   /// Parses all recordings in a file, skipping recordings that contain no steps.
-  package static func read(_ bytes: [UInt8], file: String) throws(ScenarioError) -> [InputRecording] {
+  ///
+  /// - Throws: `StoredFormat.TooNew`, or `ScenarioError` if the file is corrupt.
+  package static func read(_ bytes: [UInt8], file: String) throws -> [InputRecording] {
     var recordings = [InputRecording]()
     var blocks = WireReader(bytes)
     var position = 0
     do {
       while let block = try? blocks.string() {
         if recordings.isEmpty || block.starts(with: "FLIH".utf8) {
+          try format.check(frame: block, as: "FLIH", at: file)
           let json = try Frame.unwrap(block, as: "FLIH", limit: block.count)
+          try format.check(json: json, at: file)
           recordings.append(InputRecording(header: try JSONDecoder().decode(Header.self, from: Data(json))))
         } else {
+          try format.check(frame: block, as: "FLIS", at: file)
           try recordings[recordings.count - 1].add(Frame.unwrap(block, as: "FLIS", limit: block.count))
         }
         position = blocks.position
@@ -114,7 +144,7 @@ package struct InputRecording: Sendable {
         throw Frame.FormatError.header
       }
       if !recordings.isEmpty { recordings[recordings.count - 1].unreadBytes = bytes.count - position }
-    } catch {
+    } catch let error where !(error is StoredFormat.TooNew) {
       throw ScenarioError(
         at: FileLocation(file: file),
         "the block at byte \(position) is corrupt (\(error)); expected the recording of a live node")

@@ -8,9 +8,9 @@ import FaultlineScenarioLanguage
 import FaultlineSystem
 
 /// A record of when the processes of a live run were killed, paused and resumed. Times are relative to `origin`.
-package struct ProcessTimeline: Codable, Sendable {
-  package struct Change: Codable, Sendable {
-    package enum Kind: String, Codable, Sendable { case killed, stopped, continued }
+package struct ProcessTimeline: Sendable {
+  package struct Change: Sendable {
+    package enum Kind: Sendable { case killed, stopped, continued }
     let kind: Kind
     let process: Int
     let at: Int64
@@ -18,7 +18,7 @@ package struct ProcessTimeline: Codable, Sendable {
 
   /// The host's monotonic time at the start of the run, in nanoseconds.
   let origin: Int64
-  private(set) var changes: [Change] = []
+  var changes: [Change] = []
 
   package init(origin: Instant) { self.origin = origin.nanoseconds }
 
@@ -147,7 +147,7 @@ package struct Playback {
         Field(name: "raft", keyLocation: location, value: tree))
     }
     if let healing = section.healing {
-      guard let prepared = header.layout?.prepare(healing, nodes: header.nodes) else {
+      guard let prepared = header.layout?.value.prepare(healing, nodes: header.nodes) else {
         throw ScenarioError(at: location, "the header is corrupt; expected the size and zones of the cluster")
       }
       section.healing = prepared

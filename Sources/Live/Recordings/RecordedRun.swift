@@ -12,7 +12,6 @@ import Foundation
 /// The recordings of all processes of a live run.
 package struct RecordedRun: Sendable {
   private static let inputsName = "cluster" + InputRecording.suffix
-  private static let timelineName = "processes.json"
 
   package let scenario: Scenario
   private let inputs: [UInt8]
@@ -26,13 +25,8 @@ package struct RecordedRun: Sendable {
 
   /// Loads a run directory, or returns nil if it does not contain a live run.
   package init?(directory: String) throws {
-    guard let file = try? StoredRun.file(Self.timelineName, of: directory) else { return nil }
-    guard let timeline = try? JSONDecoder().decode(ProcessTimeline.self, from: Data(file.bytes)),
-      timeline.origin >= 0
-    else {
-      throw ScenarioError(
-        at: FileLocation(file: file.path), "the file is corrupt; expected the timeline of a live run")
-    }
+    guard let file = try? StoredRun.file(TimelineFile.name, of: directory) else { return nil }
+    let timeline: ProcessTimeline = try TimelineFile.decode(file.bytes, at: file.path)
     self.init(
       try ScenarioReader.read(path: directory + "/scenario.yaml"),
       inputs: try StoredRun.file(Self.inputsName, of: directory).bytes, timeline)
@@ -40,7 +34,7 @@ package struct RecordedRun: Sendable {
 
   /// Returns the files needed to replay the live run: the input recordings and the process timeline.
   package func files() throws -> [RunStore.File] {
-    [.init(Self.inputsName, inputs), .init(Self.timelineName, Array(try JSONEncoder().encode(timeline)))]
+    [.init(Self.inputsName, inputs), .init(TimelineFile.name, try TimelineFile.encode(timeline))]
   }
 
   /// Replays all recorded steps and checks the Raft invariants.

@@ -92,12 +92,6 @@ package final class LiveNode: Sendable {
   /// that forgets its vote or disagrees about the initial voters could elect a second leader.
   private static func open(_ config: NodeConfiguration, isNew: Bool) throws -> DataDirectory<RaftRecord> {
     if isNew { try DataDirectory<RaftRecord>.create(config.data) }
-    guard DataDirectory<RaftRecord>.exists(config.data) else {
-      throw StorageError(
-        config.data,
-        "no data directory; pass --new if this node has never run, otherwise replace it with a new member"
-      )
-    }
     let disk = try DataDirectory<RaftRecord>(locking: config.data)
     let names = config.access.names
     let identity =

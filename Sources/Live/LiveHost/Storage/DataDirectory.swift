@@ -1,12 +1,15 @@
 import FaultlineCompression
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineSystem
 import Foundation
 import Synchronization
 
 /// A program's files on a real disk. Each file is either an append-only log or a single, atomically replaced
 /// record.
 ///
+///     format-version the `DataFormat`; version 1 if it is missing
+///     identity       the node and the cluster that the directory belongs to
 ///     lock           held while a process uses the directory
 ///     starts         the number of times the directory was opened
 ///     files/N-*.wal  the segments of log N
@@ -35,16 +38,49 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   private var failure: StorageError?
 
   /// Initializes a data directory for a new node. Does nothing if the directory is already initialized.
-  package static func create(_ path: String) throws(StorageError) {
+  ///
+  /// - Throws: if the directory has other files with the names that a node uses.
+  package static func create(_ path: String) throws {
+    guard try !exists(path) else { return }
     let root = try Directory(creating: path)
-    guard try root.read("starts") == nil else { return }
+    // The version is stored first, so that an interrupted initialization can be repeated.
+    if !root.contains(DataFormat.file) {
+      if let name = ["files", "identity", "starts"].first(where: root.contains) {
+        throw OutputError.collision(path: root[name], reason: "this is not part of an initialized data directory")
+      }
+      try DataFormat.store(in: root)
+    }
     try Directory(creating: root["files"]).replace("intact", with: [])
     try root.replace("starts", with: Array("0\n".utf8))
   }
 
-  package static func exists(_ path: String) -> Bool { access(path + "/starts", F_OK) == 0 }
+  /// Whether `path` is an initialized data directory. Changes nothing.
+  ///
+  /// - Throws: if it is one that must not be opened, because it is newer or its metadata is corrupt.
+  private static func exists(_ path: String) throws -> Bool {
+    let root: Directory = Directory(path)
+    try DataFormat.check(root)
+    // A file named `starts` alone could be anybody's.
+    guard root.contains("starts"), [DataFormat.file, "identity", "files/intact"].contains(where: root.contains)
+    else { return false }
+    _ = try starts(in: root)
+    return true
+  }
 
-  package init(locking path: String) throws(StorageError) {
+  private static func starts(in root: Directory) throws(StorageError) -> UInt64 {
+    let text: String = String(decoding: try root.read("starts") ?? [], as: UTF8.self)
+    guard let starts = UInt64(text.dropLast()), starts < 4_000_000 else {
+      throw StorageError(root["starts"], "the file is missing or corrupt; expected the node's start count")
+    }
+    return starts
+  }
+
+  /// Opens a directory that `create` has initialized. A directory that is rejected is left untouched.
+  package init(locking path: String) throws {
+    guard try Self.exists(path) else {
+      throw StorageError(
+        path, "no data directory; pass --new if this node has never run, otherwise replace it with a new member")
+    }
     lock = try File(path + "/lock")
     guard lock.lock() else { throw StorageError(path, "another process is using this data directory") }
     root = try Directory(creating: path)
@@ -60,9 +96,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   /// Recovers the program's files from disk and increments the stored count of process starts. Must be called once,
   /// before `commit`.
   package func recover(segmentSize: Int = 16 << 20) throws -> Recovered<Record> {
-    guard let starts = try text("starts").flatMap({ UInt64($0.dropLast()) }), starts < 4_000_000 else {
-      throw StorageError(root["starts"], "the file is missing or corrupt; expected the node's start count")
-    }
+    let starts: UInt64 = try Self.starts(in: root)
     try store("\(starts + 1)\n", as: "starts")
     try files.discard("prepared")
     // A killed process may have renamed a file without syncing the directory.

@@ -80,6 +80,9 @@ package struct Directory: Sendable {
 
   let path: String
 
+  /// Refers to a directory without creating it.
+  init(_ path: String) { self.path = path }
+
   package init(creating path: String) throws(StorageError) {
     self.path = path
     guard access(path, F_OK) != 0 else { return }
@@ -99,11 +102,22 @@ package struct Directory: Sendable {
     _ = Unmanaged.passRetained(file)
   }
 
-  func names() throws(StorageError) -> [String] {
+  package func names() throws(StorageError) -> [String] {
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
       throw StorageError(path, "cannot read the directory")
     }
     return names.sorted()
+  }
+
+  /// Whether the name is taken, even if only by a dangling symlink.
+  func contains(_ name: String) -> Bool {
+    var status: stat = stat()
+    return lstat(self[name], &status) == 0
+  }
+
+  /// Returns up to `count` bytes from the start of a file, or none if it cannot be read.
+  func prefix(_ count: Int, of name: String) -> [UInt8] {
+    Array((try? FileHandle(forReadingAtPath: self[name])?.read(upToCount: count)) ?? Data())
   }
 
   /// Returns a file's contents, or nil if the file does not exist.
@@ -117,8 +131,10 @@ package struct Directory: Sendable {
 
   /// Replaces a file atomically: after a crash, it has either the old or the new contents.
   package func replace(_ name: String, with bytes: [UInt8]) throws(StorageError) {
-    try create(name + ".new", withParts: [bytes])
-    try rename(name + ".new", to: name)
+    // Any file with this name is deleted, so it must be one that a user would not choose.
+    let staged: String = ".\(name).faultline-partial"
+    try create(staged, withParts: [bytes])
+    try rename(staged, to: name)
   }
 
   /// Creates a file and syncs its contents, but not its directory entry.
