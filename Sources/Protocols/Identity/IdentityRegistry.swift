@@ -17,38 +17,68 @@ public struct RegistryError: Error, Hashable, Sendable, CustomStringConvertible 
 
 /// The SPIRE server state for a trust domain: registration entries, agents, issued SVIDs and federation data.
 /// Simulated servers replicate this value, and the embedded server persists it.
-package struct IdentityRegistry: Hashable, Sendable, Codable {
-  package struct Issued: Hashable, Sendable, Codable {
+package struct IdentityRegistry: Hashable, Sendable {
+  package struct Issued: Hashable, Sendable {
     package let serial: UInt64
-    let expiry: UnixTime
-    package fileprivate(set) var revokedAt: UnixTime?
+    package let expiry: UnixTime
+    package let revokedAt: UnixTime?
+
+    package init(serial: UInt64, expiry: UnixTime, revokedAt: UnixTime? = nil) {
+      self.serial = serial
+      self.expiry = expiry
+      self.revokedAt = revokedAt
+    }
   }
 
-  private struct JoinToken: Hashable, Sendable, Codable {
-    let expiry: UnixTime
+  package struct JoinToken: Hashable, Sendable {
+    package let expiry: UnixTime
     /// The public key of the agent that used the token, or nil if it is unused.
-    var key: [UInt8]?
+    package fileprivate(set) var key: [UInt8]?
+
+    package init(expiry: UnixTime, key: [UInt8]? = nil) {
+      self.expiry = expiry
+      self.key = key
+    }
   }
 
   /// How long an expired SVID is retained, in seconds, to allow for peers whose clocks are behind.
   private static let retention: Int64 = 3_600
 
   package let trustDomain: TrustDomain
-  private var entriesByParent: [SPIFFEID: [RegistrationEntry]] = [:]
+  package private(set) var entriesByParent: [SPIFFEID: [RegistrationEntry]] = [:]
   /// The parent ID of each entry, keyed by entry name.
-  private var parents: [String: SPIFFEID] = [:]
+  package private(set) var parents: [String: SPIFFEID] = [:]
   package private(set) var agents: [SPIFFEID: AttestedAgent] = [:]
   /// Maps each node's public key to the fingerprint of the certificate used in its first attestation.
-  private var fingerprints: [[UInt8]: String] = [:]
-  private var tokens: [String: JoinToken] = [:]
+  package private(set) var fingerprints: [[UInt8]: String] = [:]
+  package private(set) var tokens: [String: JoinToken] = [:]
   /// The issued SVIDs that are not revoked, keyed by the SPIFFE ID of their holder.
-  private var issued: [SPIFFEID: [Issued]] = [:]
+  package private(set) var issued: [SPIFFEID: [Issued]] = [:]
   /// The revoked SVIDs, in order of revocation.
   package private(set) var revoked: [Issued] = []
   package private(set) var federatedBundles: [TrustDomain: TrustBundle] = [:]
   package var relationships: [TrustDomain: FederationRelationship] = [:]
 
   package init(_ trustDomain: TrustDomain) { self.trustDomain = trustDomain }
+
+  /// Restores a stored registry.
+  package init(
+    _ trustDomain: TrustDomain, entriesByParent: [SPIFFEID: [RegistrationEntry]], parents: [String: SPIFFEID],
+    agents: [SPIFFEID: AttestedAgent], fingerprints: [[UInt8]: String], tokens: [String: JoinToken],
+    issued: [SPIFFEID: [Issued]], revoked: [Issued], federatedBundles: [TrustDomain: TrustBundle],
+    relationships: [TrustDomain: FederationRelationship]
+  ) {
+    self.trustDomain = trustDomain
+    self.entriesByParent = entriesByParent
+    self.parents = parents
+    self.agents = agents
+    self.fingerprints = fingerprints
+    self.tokens = tokens
+    self.issued = issued
+    self.revoked = revoked
+    self.federatedBundles = federatedBundles
+    self.relationships = relationships
+  }
 
   // MARK: Entries
 

@@ -24,7 +24,7 @@ package struct RenewalPolicy: Hashable, Sendable {
 }
 
 /// A root CA of a trust domain. Roots are numbered from 1.
-package struct Root: Hashable, Sendable, Codable {
+package struct Root: Hashable, Sendable {
   package var number: UInt32
   package var validity: Validity
 
@@ -38,7 +38,7 @@ package struct Root: Hashable, Sendable, Codable {
 ///
 /// As in SPIRE (pkg/server/ca/manager), the next root is published at 1/2 of the active root's lifetime and
 /// activated at 5/6. A root is removed from the bundle when it expires.
-package struct RootSchedule: Hashable, Sendable, Codable {
+package struct RootSchedule: Hashable, Sendable {
   /// The root CAs in the trust bundle, oldest first.
   package private(set) var roots: [Root]
   /// The root CA that signs new SVIDs.
@@ -46,12 +46,12 @@ package struct RootSchedule: Hashable, Sendable, Codable {
   /// The trust bundle's sequence number, which increases whenever its root CAs change.
   package private(set) var sequence: UInt64 = 1
   /// The time at which the newest root CA starts signing SVIDs, or nil if it is already active.
-  private var activation: UnixTime?
+  package private(set) var activation: UnixTime?
   /// The time at which roots older than the active one are removed even if they have not expired.
-  private var retirement: UnixTime?
+  package private(set) var retirement: UnixTime?
   /// The lifetime of new root certificates, in seconds.
   package var lifetime: Int64
-  private let backdate: Int64
+  package let backdate: Int64
 
   /// Creates a rotation schedule with one active root CA.
   ///
@@ -61,6 +61,20 @@ package struct RootSchedule: Hashable, Sendable, Codable {
     self.backdate = backdate
     active = Root(1, Validity(from: now - backdate, through: now + lifetime))
     roots = [active]
+  }
+
+  /// Restores a stored schedule.
+  package init(
+    roots: [Root], active: Root, sequence: UInt64, activation: UnixTime?, retirement: UnixTime?, lifetime: Int64,
+    backdate: Int64
+  ) {
+    self.roots = roots
+    self.active = active
+    self.sequence = sequence
+    self.activation = activation
+    self.retirement = retirement
+    self.lifetime = lifetime
+    self.backdate = backdate
   }
 
   /// Applies all rotation steps that are due, and returns true if anything changed.

@@ -10,9 +10,9 @@ import X509
 /// The signing keys and identity registry of the embedded SPIRE server. Changes are persisted before they become
 /// visible to callers.
 final class EmbeddedAuthority: Sendable {
-  /// The embedded SPIRE server's persistent state, stored in one file with mode 0600.
-  fileprivate struct Stored: Codable, Equatable {
-    struct Keys: Codable, Equatable { let certificate, key, jwtKey: Data }
+  /// The embedded SPIRE server's persistent state, which `StateFile` stores with mode 0600.
+  struct Stored: Equatable {
+    struct Keys: Equatable { let certificate, key, jwtKey: Data }
 
     var registry: IdentityRegistry
     var schedule: RootSchedule
@@ -163,25 +163,19 @@ final class EmbeddedAuthority: Sendable {
     }
   }
 
-  private static let file = "state.json"
   private let directory: Directory
   private let state: Mutex<State>
 
   init(_ settings: EmbeddedServer.Settings) throws {
     directory = try Directory(creating: settings.data)
+    // Locking creates a file, which a rejected directory must not get. Only the second read is sure to be current.
+    _ = try StateFile.read(in: directory)
     try directory.lockUntilExit()
-    var stored = Stored(
-      registry: IdentityRegistry(settings.trustDomain),
-      schedule: RootSchedule(lifetime: settings.rootLifetime, backdate: 10, at: .current))
-    if let bytes = try directory.read(Self.file) {
-      // Discard the decoder's error, which could contain key material.
-      guard let found = try? JSONDecoder().decode(Stored.self, from: Data(bytes)),
-        found.schedule.roots.contains(found.schedule.active)
-      else {
-        throw StorageError(directory[Self.file], "the file is corrupt")
-      }
-      stored = found
-    }
+    let stored: Stored =
+      try StateFile.read(in: directory)
+      ?? Stored(
+        registry: IdentityRegistry(settings.trustDomain),
+        schedule: RootSchedule(lifetime: settings.rootLifetime, backdate: 10, at: .current))
     guard stored.registry.trustDomain == settings.trustDomain else {
       throw LiveError(
         .invalidArgument,
@@ -198,7 +192,7 @@ final class EmbeddedAuthority: Sendable {
       var next = state
       try next.advance()
       let value = try work(&next)
-      if next.stored != state.stored { try directory.replace(Self.file, with: next.stored.json) }
+      if next.stored != state.stored { try StateFile.write(next.stored, in: directory) }
       if next.stored.schedule != state.stored.schedule {
         log("roots_changed", ["roots": next.roots, "signing": next.stored.schedule.active.number])
       }
