@@ -6,6 +6,7 @@ import FaultlineIdentity
 import FaultlineLive
 import FaultlineLiveHost
 import FaultlinePrimitives
+import FaultlineSystem
 import Foundation
 
 /// A root CA and an intermediate CA for example.org, valid for one day.
@@ -41,11 +42,12 @@ extension CertsCommand {
       let day = sample.day
       let now = sample.now
       let past = Validity(from: now - 7_200, through: now - 3_600)
-      let directory = try Directory(creating: directory)
-      func write(_ name: String, _ values: [[UInt8]], _ meaning: String) throws {
+      var files: [(file: OutputFile, bytes: [UInt8], line: String)] = []
+      func add(_ name: String, _ values: [[UInt8]], _ meaning: String) {
         let text = PEM.encode(values, label: name.hasSuffix(".crl") ? "X509 CRL" : "CERTIFICATE")
-        try directory.replace(name, with: name.hasSuffix(".ocsp") ? values[0] : Array(text.utf8))
-        try Terminal.print(name.padding(toLength: 22, withPad: " ", startingAt: 0) + meaning + "\n")
+        let bytes: [UInt8] = name.hasSuffix(".ocsp") ? values[0] : Array(text.utf8)
+        let line: String = name.padding(toLength: 22, withPad: " ", startingAt: 0) + meaning + "\n"
+        files.append((OutputFile("\(directory)/\(name)", .credentials), bytes, line))
       }
       func chain(_ issuer: CertificateAuthority, _ validity: Validity, serial: UInt64 = 1) throws -> [[UInt8]] {
         try issuer.issue(sample.id, for: SigningKey().publicKey, serial: serial, validity: validity).chain
@@ -53,26 +55,26 @@ extension CertsCommand {
 
       let svid = try chain(issuer, day)
       let successor = try CertificateAuthority(rootOf: root.trustDomain, name: "next root", validity: day)
-      try write("root.pem", root.chain, "the root certificate")
-      try write("svid.pem", svid, "\(sample.id) and its issuer")
-      try write("expired.pem", chain(issuer, past, serial: 2), "an expired SVID")
-      try write(
+      add("root.pem", root.chain, "the root certificate")
+      add("svid.pem", svid, "\(sample.id) and its issuer")
+      try add("expired.pem", chain(issuer, past, serial: 2), "an expired SVID")
+      try add(
         "foreign.pem", chain(SampleAuthority().issuer, day), "an SVID from another CA with the same names")
-      try write(
+      try add(
         "rollover.pem", chain(successor, day) + [root.crossSign(successor, validity: day)],
         "an SVID from the next root, cross-signed")
 
-      try write("root.crl", [root.revocationList([:], number: 1, validity: day)], "the issuer is not revoked")
-      try write(
+      try add("root.crl", [root.revocationList([:], number: 1, validity: day)], "the issuer is not revoked")
+      try add(
         "stale.crl", [issuer.revocationList([:], number: 1, validity: past)], "an expired CRL from the issuer")
-      try write("good.crl", [issuer.revocationList([2: now], number: 2, validity: day)], "svid.pem is not revoked")
-      try write(
+      try add("good.crl", [issuer.revocationList([2: now], number: 2, validity: day)], "svid.pem is not revoked")
+      try add(
         "good-delta.crl", [issuer.revocationList([:], number: 3, validity: day, base: 2)],
         "delta to good.crl: svid.pem is still not revoked")
-      try write(
+      try add(
         "delta.crl", [issuer.revocationList([1: now], number: 3, validity: day, base: 2)],
         "delta to good.crl: svid.pem is revoked")
-      try write(
+      try add(
         "revoked.crl", [issuer.revocationList([1: now], number: 3, validity: day, point: points[1])],
         "svid.pem is revoked at its second distribution point")
 
@@ -80,19 +82,25 @@ extension CertsCommand {
       let delegated = try OCSPResponder(delegatedBy: issuer, validity: day)
       var forger = own
       forger.key = SigningKey()
-      try write("good.ocsp", [own.response(about: svid[0], .good, validity: day)], "svid.pem is good")
-      try write(
+      try add("good.ocsp", [own.response(about: svid[0], .good, validity: day)], "svid.pem is good")
+      try add(
         "delegated.ocsp", [delegated.response(about: svid[0], .good, validity: day)],
         "like good.ocsp, from a delegated responder")
-      try write(
+      try add(
         "wrongly-signed.ocsp", [forger.response(about: svid[0], .good, validity: day)],
         "like good.ocsp, signed with the wrong key")
-      try write("stale.ocsp", [own.response(about: svid[0], .good, validity: past)], "like good.ocsp, but expired")
-      try write(
+      try add("stale.ocsp", [own.response(about: svid[0], .good, validity: past)], "like good.ocsp, but expired")
+      try add(
         "revoked.ocsp", [own.response(about: svid[0], .revoked(at: now), validity: day)], "svid.pem is revoked")
-      try write(
+      try add(
         "unknown.ocsp", [own.response(about: svid[0], .unknown, validity: day)],
         "svid.pem is unknown to the responder")
+
+      for (file, _, _) in files { try file.claim() }
+      for (file, bytes, line) in files {
+        try file.write(bytes, mode: 0o600, createsDirectory: true)
+        try Terminal.print(line)
+      }
     }
   }
 

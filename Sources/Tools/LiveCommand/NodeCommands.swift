@@ -36,9 +36,6 @@ struct InitCluster: ParsableCommand {
   }
 
   func run() throws {
-    guard (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty ?? true else {
-      throw CommandError(.badInput, "\(directory): the directory is not empty; choose a new or empty directory")
-    }
     // Use a random name so that nodes of an earlier cluster on the same ports are rejected.
     let cluster = try LocalCluster(
       creating: directory, name: "local-" + String(UInt32.random(in: 1 << 20..<1 << 24), radix: 16),

@@ -4,6 +4,7 @@ import FaultlineCertificates
 import FaultlineCommand
 import FaultlineIdentity
 import FaultlineLive
+import FaultlineSystem
 import Foundation
 
 struct ServerOptions: ParsableArguments {
@@ -180,9 +181,10 @@ extension SPIRECommand {
           if let certificate, let key {
             try .x509pop(chain: PEM.read(certificate), key: SigningKey(der: PEM.read(key).last ?? []))
           } else { .joinToken(readLine() ?? "") }
-        let bundle = try await client.bundle()
+        for case let path? in [certificate, key] { InputFiles.note(path) }
+        let directory: SVIDDirectory = try await SVIDDirectory(claiming: write, for: client.bundle())
         let identity = try await client.attest(evidence)
-        try identity.write(to: write, bundle)
+        try directory.write(identity)
         try identity.show()
       }
     }

@@ -4,7 +4,6 @@ import FaultlineCertificates
 import FaultlineCommand
 import FaultlineIdentity
 import FaultlineLive
-import FaultlineLiveHost
 import FaultlineSystem
 import Foundation
 
@@ -117,7 +116,8 @@ struct SPIRECommand: ParsableCommand {
             if identities.count > 1 {
               Terminal.log("writing the first of these SVIDs; use --id to select another\n")
             }
-            try first.write(to: write, context.bundles.first { $0.trustDomain == first.svid.id.trustDomain })
+            let bundle: TrustBundle? = context.bundles.first { $0.trustDomain == first.svid.id.trustDomain }
+            try SVIDDirectory(claiming: write, for: bundle).write(first)
           }
           for identity in identities { try identity.show() }
         }
@@ -158,8 +158,9 @@ struct SPIRECommand: ParsableCommand {
       guard let write else {
         return try await Terminal.print(client.mintJWT(id, audience: audience, lifetime: ttl?.seconds ?? 0) + "\n")
       }
+      let directory: SVIDDirectory = try await SVIDDirectory(claiming: write, for: client.bundle())
       let identity = try await client.mintX509(id, lifetime: ttl?.seconds ?? 0, dnsNames: dns)
-      try await identity.write(to: write, client.bundle())
+      try directory.write(identity)
       try identity.show()
     }
   }
@@ -186,13 +187,6 @@ func show(_ bundles: [TrustBundle]) throws {
 
 extension X509Identity {
   func show() throws { try Terminal.print("\(svid.id), valid until \(svid.validity.notAfter.text)\n") }
-
-  func write(to path: String, _ bundle: TrustBundle?) throws {
-    let directory = try Directory(creating: path)
-    try directory.replace("bundle.pem", with: Array(PEM.encode(bundle?.x509Authorities ?? []).utf8))
-    try directory.replace("svid.key", with: Array(PEM.encode([key], label: "PRIVATE KEY").utf8))
-    try directory.replace("svid.pem", with: Array(PEM.encode(svid.chain).utf8))
-  }
 }
 
 extension TimeSpan {

@@ -39,8 +39,22 @@ package enum OutputKind: String, Sendable {
     case .shrunk: head.hasPrefix("# ") && head.contains("\n# From ") && head.contains("-small\n")
     case .generated: head.hasPrefix(Self.generatedMarker)
     case .job: head.contains(" --slurm-task ") || head.contains("\necho $? >merge.end\n")
-    case .packets, .drawing, .text, .run, .dump, .configuration, .credentials: false
+    case .credentials: Self.isAmongCredentials(path)
+    case .packets, .drawing, .text, .run, .dump, .configuration: false
     }
+  }
+
+  /// Credentials have no marker, but Faultline writes an SVID or the samples as a set, and makes even the
+  /// certificates private.
+  private static func isAmongCredentials(_ path: String) -> Bool {
+    func isPrivate(_ path: String) -> Bool {
+      var status: stat = stat()
+      return lstat(path, &status) == 0 && status.st_mode == S_IFREG | 0o600
+    }
+    let sets: [[String]] = [
+      ["svid.pem", "svid.key", "bundle.pem"], ["svid.pem", "root.pem", "wrongly-signed.ocsp"],
+    ]
+    return isPrivate(path) && sets.contains { $0.allSatisfy { isPrivate("\(path.parentPath)/\($0)") } }
   }
 
   private static func isBesideStore(_ path: String) -> Bool {

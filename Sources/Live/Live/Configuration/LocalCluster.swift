@@ -17,11 +17,17 @@ package struct LocalCluster: Sendable {
   ///
   /// - Parameter first: the gRPC address of the first node. Other nodes use consecutive ports, and each HTTP port
   ///   is the gRPC port plus 100.
+  /// - Throws: if the directory is not empty. Not even Faultline's own files are replaced, because they hold the
+  ///   keys and the data of a cluster.
   package init(
     creating directory: String, name: String, nodes: [String], voters: Int? = nil, at first: Address,
     _ transport: TransportKind,
     usesTLS: Bool, heals: Bool = false
   ) throws {
+    guard try Directory(creating: directory).names().isEmpty else {
+      throw LiveError(
+        .invalidArgument, "\(directory): the directory is not empty; choose a new or empty directory")
+    }
     self.directory = directory
     self.usesTLS = usesTLS || transport == .http2
     access.cluster = name

@@ -56,11 +56,13 @@ package final class EmbeddedServer: Sendable {
   }
 
   package func run(until shouldStop: @escaping @Sendable () -> Bool) async throws {
-    var sockets: [String] = []
-    defer { for path in sockets { unlink(path) } }
+    for case .unix(let path) in settings.workloadAPI + settings.serverAPI {
+      try await SocketFile.removeStale(at: path)
+    }
+    var sockets: [SocketFile] = []
+    defer { for socket in sockets { socket.remove() } }
     for (addresses, isWorkloadAPI) in [(settings.workloadAPI, true), (settings.serverAPI, false)] {
       for address in addresses {
-        if case .unix(let path) = address { try await Self.removeStaleSocket(path) }
         let transport = try transport(address, isWorkloadAPI: isWorkloadAPI)
         let server = GRPCServer(transport: transport, router: isWorkloadAPI ? workloadRoutes : serverRoutes)
         serverTasks.start { try await listening(on: address) { try await server.serve() } }
@@ -68,7 +70,7 @@ package final class EmbeddedServer: Sendable {
         if case .unix(let path) = address {
           // Any process may call the Workload API, because the response depends on the caller's selectors.
           chmod(path, isWorkloadAPI ? 0o666 : 0o600)
-          sockets.append(path)
+          sockets.append(SocketFile(boundTo: path))
         }
         log("listening", ["api": isWorkloadAPI ? "workload" : "server", "address": address])
       }
@@ -83,16 +85,6 @@ package final class EmbeddedServer: Sendable {
     }
     try await serverTasks.wait(until: shouldStop)
     log("stopped")
-  }
-
-  private static func removeStaleSocket(_ path: String) async throws {
-    var file = stat()
-    guard lstat(path, &file) == 0 else { return }
-    guard file.st_mode & S_IFMT == S_IFSOCK,
-      (try? await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connect(unixDomainSocketPath: path)
-        .get()) == nil
-    else { throw LiveError(.unavailable, "cannot listen on \(path): the path is in use or is not a socket") }
-    unlink(path)
   }
 
   private func transport(_ address: SPIREAddress, isWorkloadAPI: Bool) throws -> Transport {
