@@ -33,6 +33,8 @@ def test_a_stored_hunt_is_read_whole(project, release):
 @pytest.mark.parametrize("release", ["0.3.0", "f4ee7de7", "store-2"])
 def test_runs_of_another_faultline_stay_but_do_not_count(project, release):
     project.copy_stored(release)
+    # The latest fixture may be from the build under test.
+    project.sql("hunts/stale", "UPDATE sets SET build = 'another'")
     before, rows = project.files(), project.sql("hunts/stale", RUNS)
     assert "do not count" in project.run(f"{HUNT} --runs 0", exits=2).stdout
     assert project.files() == before
