@@ -9,7 +9,7 @@ live=${2:+$(resolve "$2")}
 (cd "$here/0.3.0" && sha256sum --check --quiet SHA256SUMS)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-cp -r "$here/0.3.0" "$scratch/project"
+cp -R "$here/0.3.0" "$scratch/project"
 cp "$here/check.py" "$scratch/project"
 chmod -R u+w,a+rX "$scratch"
 # Two runs name their inputs below /srv/project, and the live nodes use fixed ports. As root, private mount and
