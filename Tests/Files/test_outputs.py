@@ -65,6 +65,14 @@ def test_dashboards_do_not_replace_a_configuration(project):
     project.rejects("export --dashboards monitoring", "prometheus.yml")
 
 
+def test_generated_scenarios_replace_only_generated_ones(project):
+    project.write("score/scenarios/mine.yaml", TINY)
+    project.run("score --generate --seeds 1..1 --quiet --out score")
+    first = {path.name for path in project.path.glob("score/scenarios/*.yaml")}
+    project.run("score --generate --seeds 2..2 --quiet --out score")
+    assert first & {path.name for path in project.path.glob("score/scenarios/*.yaml")} == {"mine.yaml"}
+
+
 def test_a_table_goes_only_between_markers(project):
     project.write("NOTES.md", "written by hand\n")
     project.rejects(BASELINE, "NOTES.md", "<!-- begin table -->")
@@ -129,7 +137,7 @@ def test_outputs_without_a_manifest_are_set_aside(project):
     edited = (project / "hunts/stale/finding-1.yaml").read_bytes() + b"# my edit\n"
     project.write("hunts/stale/finding-1.yaml", edited)
     done = project.run(f"hunt inputs/stale.yaml --runs 1 {QUICK} --shrink 1ms --out hunts/stale", exits=1)
-    assert "finding-1.yaml was moved" in done.stderr
+    assert done.stderr.count("hunts/stale/.faultline-replaced") == 1
     assert (project / "hunts/stale/.faultline-replaced/finding-1.yaml").read_bytes() == edited
     project.run("run hunts/stale/finding-1.yaml --quiet --artifacts none", exits=1)
 

@@ -43,6 +43,28 @@ package struct OutputDirectory {
     try remove(items)
   }
 
+  /// Replaces all output of a kind with these files, and leaves the rest. Writing each as an `OutputFile` would read
+  /// the manifest each time.
+  package func replace(_ kind: OutputKind, with files: [String: Data]) throws {
+    let items = try items()
+    let others = items.filter { (!$0.isOwn || $0.entry?.kind != kind) && !$0.name.contains("/") }
+      .filter { files[$0.name] != nil || Self.type(of: "\(path)/\($0.name)") == S_IFREG }
+      .map { (file: OutputFile("\(path)/\($0.name)", kind), new: files[$0.name]) }
+    for (file, new) in others where new != nil { try file.claim(for: new) }
+
+    try remove(items.filter { $0.isOwn && $0.entry?.kind == kind })
+    for (file, new) in others where new == nil || FileManager.default.contents(atPath: file.path) != new {
+      try file.remove()
+    }
+    try ConfinedPath(path).createDirectory()
+    for (name, content) in files {
+      let draft = try FileDraft(of: "\(path)/\(name)")
+      try draft.append(content)
+      try draft.commit()
+    }
+    try record(Array(files.keys)) { _ in (kind, nil) }
+  }
+
   /// Deletes files that are Faultline's own, and the subdirectories that this leaves empty.
   package func remove(_ items: [Item]) throws {
     precondition(items.allSatisfy(\.isOwn), "only unchanged output is deleted")

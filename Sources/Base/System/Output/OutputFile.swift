@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 
 /// A file that a command writes. Faultline replaces or deletes only what it wrote, and only if nobody has changed it
 /// since. This type enforces that with an `OutputManifest`, and `ConfinedPath` decides which symlinks it follows.
@@ -32,6 +33,8 @@ package struct OutputFile: Sendable {
   }
 
   private static let asideDirectory: String = OutputManifest.hiddenPrefix + "replaced"
+  /// The directories of that name about which the user has been told.
+  private static let announced: Mutex<Set<String>> = Mutex([])
 
   package let path: String
   private let kind: OutputKind
@@ -173,7 +176,9 @@ package struct OutputFile: Sendable {
       copy = "\(directory)/\(number)-\(name)"
     }
     guard rename(target, copy) == 0 else { throw OutputError.system(path) }
-    let notice = "\(name.shellQuoted) was moved to \(Self.asideDirectory), because it may have been edited.\n"
+    guard Self.announced.withLock({ $0.insert(directory).inserted }) else { return }
+    let notice =
+      "Earlier outputs without a record may have been edited, so they move to \(directory.shellQuoted).\n"
     try? FileHandle.standardError.write(contentsOf: Data(notice.utf8))
   }
 

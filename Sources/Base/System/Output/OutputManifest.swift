@@ -19,13 +19,10 @@ package struct OutputManifest {
   package static let hiddenPrefix: String = ".faultline-"
   package static let name: String = hiddenPrefix + "outputs"
   private static let format: StoredFormat = StoredFormat("list of outputs", current: 1)
-  private static let linePrefix: String = "faultline \(format.current) "
-  private static let newline: UInt8 = UInt8(ascii: "\n")
-  private static let plainCharacters: CharacterSet = CharacterSet.urlPathAllowed
   private static let blockSize: Int = 1 << 20
 
-  /// The lines stay unparsed, because a command looks up a few of what may be thousands.
-  private var lines: Data
+  /// The words after the name in each line, keyed by the encoded name.
+  private var lines: [String: [[String]]] = [:]
 
   /// Reads the manifest of a directory, which need not have one.
   init(in directory: String) throws {
@@ -36,17 +33,13 @@ package struct OutputManifest {
     try self.init(exists ? Data(contentsOf: URL(fileURLWithPath: path)) : Data(), at: path)
   }
 
-  private init(_ lines: Data, at path: String) throws {
-    self.lines = lines
-    guard !lines.isEmpty else { return }
-    let first = lines.prefix { $0 != Self.newline }
-    let last = lines.dropLast().reversed().prefix { $0 != Self.newline }.reversed()
-    for line in [Data(first), Data(last)] {
-      let words = String(decoding: line, as: UTF8.self).split(separator: " ")
-      guard words.count > 2, words[0] == "faultline", let version = Int(words[1]), lines.last == Self.newline else {
-        throw Self.foreign(path)
-      }
+  private init(_ content: Data, at path: String) throws {
+    for line in String(decoding: content, as: UTF8.self).components(separatedBy: "\n") where !line.isEmpty {
+      let words = line.components(separatedBy: " ")
+      guard words.count > 2, words[0] == "faultline", let version = Int(words[1]) else { throw Self.foreign(path) }
       try Self.format.version(declared: version, at: path)
+      guard words.count == 6 else { throw Self.foreign(path) }
+      lines[words[2], default: []].append(Array(words[3...]))
     }
   }
 
@@ -60,40 +53,34 @@ package struct OutputManifest {
     let file = try LockedFile(path)
     var manifest = try OutputManifest(file.content, at: path)
     try change(&manifest)
-    guard manifest.lines != file.content else { return }
-    guard !manifest.lines.isEmpty else { return withExtendedLifetime(file) { _ = unlink(path) } }
-    try file.replace(with: manifest.lines, isDurable: false)
+    let content = manifest.content
+    guard content != file.content else { return }
+    guard !content.isEmpty else { return withExtendedLifetime(file) { _ = unlink(path) } }
+    try file.replace(with: content, isDurable: false)
+  }
+
+  private var content: Data {
+    let all: [String] = lines.keys.sorted().flatMap { name in
+      lines[name, default: []].map { "faultline \(Self.format.current) \(name) \($0.joined(separator: " "))\n" }
+    }
+    return Data(all.joined().utf8)
   }
 
   func entries(of name: String) -> [Entry] {
-    ranges(of: name).compactMap { range in
-      let words = String(decoding: lines[range].dropLast(), as: UTF8.self).split(separator: " ").map(String.init)
-      guard words.count == 6, let kind = OutputKind(rawValue: words[3]) else { return nil }
-      return Entry(name: name, kind: kind, hash: words[4], subject: words[5] == "-" ? nil : words[5])
+    lines[Self.encoded(name), default: []].compactMap { words in
+      OutputKind(rawValue: words[0]).map {
+        Entry(name: name, kind: $0, hash: words[1], subject: words[2] == "-" ? nil : words[2])
+      }
     }
   }
 
   /// Replaces all lines of a file.
   mutating func set(_ entries: [Entry], for name: String) {
-    for range in ranges(of: name).reversed() { lines.removeSubrange(range) }
-    for entry in entries {
-      lines += "\(Self.start(of: name))\(entry.kind.rawValue) \(entry.hash) \(entry.subject ?? "-")\n".utf8
-    }
+    lines[Self.encoded(name)] = entries.map { [$0.kind.rawValue, $0.hash, $0.subject.map(Self.encoded) ?? "-"] }
   }
 
-  private static func start(of name: String) -> String {
-    "\(linePrefix)\(name.addingPercentEncoding(withAllowedCharacters: plainCharacters) ?? name) "
-  }
-
-  private func ranges(of name: String) -> [Range<Data.Index>] {
-    let start = Data(Self.start(of: name).utf8)
-    var found: [Range<Data.Index>] = []
-    while let head = lines.range(of: start, in: (found.last?.upperBound ?? lines.startIndex)..<lines.endIndex),
-      let end = lines[head.upperBound...].firstIndex(of: Self.newline)
-    {
-      found.append(head.lowerBound..<end + 1)
-    }
-    return found
+  private static func encoded(_ name: String) -> String {
+    name.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? name
   }
 
   /// Returns a hash of a file's content, of a symlink's target, or of the type of anything else.

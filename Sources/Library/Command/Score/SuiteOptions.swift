@@ -54,17 +54,14 @@ struct SuiteOptions: ParsableArguments {
       throw CommandError(.badInput, "--trace: \(missing): cannot open the file")
     }
     let scenarios = seeds.flatMap(suite.scenarios)
-    let files = scenarios.map { OutputFile("\(directory)/\($0.name).yaml", .generated) }
-    for file in files { try file.claim() }
-    let paths = Set(files.map(\.path))
-    for stale in ScenarioFiles.yamlFiles(in: directory) ?? [] where !paths.contains(stale) {
-      try OutputFile(stale, .generated).remove()
-    }
-    let inputs = try zip(scenarios, files).map { scenario, file in
-      try file.write(scenario.yaml.utf8, createsDirectory: true)
+    let files = Dictionary(uniqueKeysWithValues: scenarios.map { ("\($0.name).yaml", Data($0.yaml.utf8)) })
+    try ConfinedPath(directory).rejectSymlinks()
+    try OutputDirectory(directory).replace(.generated, with: files)
+    let inputs = try scenarios.map { scenario in
+      let path = "\(directory)/\(scenario.name).yaml"
       // Reading one file at a time reports an invalid trace or setting only once.
       return ScorePlan.Input(
-        file: try ScenarioFiles.read([file.path], settings: settings)[0], family: scenario.family, seeds: nil)
+        file: try ScenarioFiles.read([path], settings: settings)[0], family: scenario.family, seeds: nil)
     }
     return (suite.title, inputs)
   }
