@@ -24,22 +24,25 @@ extension EmbeddedServer {
         return try authority.transact { state in try .with { try serve(&state, request, &$0) } }
       }
     }
-    func deletion(_ method: ServerAPI.Batch, _ delete: @escaping @Sendable (inout State, String) throws -> Void) {
+    func deletion(_ method: ServerAPI.Deletion, _ delete: @escaping @Sendable (inout State, String) throws -> Void)
+    {
       admin(method) { state, request, response in
         try request.rejectUnknownFields()
-        response = Spire_BatchResponse(request) { name in
-          try delete(&state, String(decoding: name, as: UTF8.self))
-          return name
+        response.results = request.ids.map { name in
+          .with {
+            $0.id = name
+            $0.status = Spire_Status { try delete(&state, name) }
+          }
         }
       }
     }
 
-    router.add(ServerAPI.health) { _, _, _ in .init(1) }
+    router.add(ServerAPI.health) { _, _, _ in .with { $0.status = 1 } }
     router.add(ServerAPI.getBundle) { [authority] _, _, _ in try authority.current.bundle.message }
     router.addStream(ServerAPI.attestAgent, attest)
 
     admin(ServerAPI.getEntry) { state, request, response in
-      response = try state.registry.entry(named: request.value).message
+      response = try state.registry.entry(named: request.id).message
     }
     admin(ServerAPI.listEntries) { state, request, response in
       let filter = try Spire_EntryFilter(serializedBytes: request.filter)
@@ -48,13 +51,15 @@ extension EmbeddedServer {
         (!filter.hasBySpiffeID || $0.spiffeID == filter.bySpiffeID)
           && (!filter.hasByParentID || $0.parentID == filter.byParentID)
       }
-      response = try request.page(of: entries, by: \.id)
+      (response.entries, response.nextPageToken) = request.page(of: entries, by: \.id)
     }
     for (method, exists) in [(ServerAPI.createEntries, false), (ServerAPI.updateEntries, true)] {
       admin(method) { state, request, response in
-        let mask = request.hasInputMask ? try Spire_EntryMask(serializedBytes: request.inputMask) : .all
-        response = Spire_BatchResponse(request) {
-          try state.store(Spire_Entry(serializedBytes: $0), updating: exists ? mask : nil).message.serializedData()
+        let mask = exists ? request.hasInputMask ? request.inputMask : .all : nil
+        response.results = request.entries.map { entry in
+          .with { result in
+            result.status = Spire_Status { result.entry = try state.store(entry, updating: mask).message }
+          }
         }
       }
     }
@@ -66,7 +71,8 @@ extension EmbeddedServer {
 
     admin(ServerAPI.listAgents) { state, request, response in
       try Empty(serializedBytes: request.filter).rejectUnknownFields()
-      response = try request.page(of: state.registry.agents.values.map(\.message), by: \.id.path)
+      (response.agents, response.nextPageToken) = request.page(
+        of: state.registry.agents.values.map(\.message), by: \.id.path)
     }
     for (method, bans) in [(ServerAPI.banAgent, true), (ServerAPI.deleteAgent, false)] {
       admin(method) { state, request, _ in try state.registry.evict(SPIFFEID(request.id), bans: bans, at: .current)
@@ -108,26 +114,32 @@ extension EmbeddedServer {
     }
 
     admin(ServerAPI.listBundles) { state, request, response in
-      response = try request.page(of: state.registry.federatedBundles.values.map(\.message), by: \.trustDomain)
+      (response.bundles, response.nextPageToken) = request.page(
+        of: state.registry.federatedBundles.values.map(\.message), by: \.trustDomain)
     }
     admin(ServerAPI.setBundles) { state, request, response in
-      response = Spire_BatchResponse(request) { bundle in
-        try state.federate(Spire_Bundle(serializedBytes: bundle))
-        return bundle
+      response.results = request.bundle.map { bundle in
+        .with {
+          $0.bundle = bundle
+          $0.status = Spire_Status { try state.federate(bundle) }
+        }
       }
     }
     deletion(ServerAPI.deleteBundles) { try $0.registry.removeBundle(of: TrustDomain(nameOrID: $1)) }
 
     admin(ServerAPI.listRelationships) { state, request, response in
-      response = try request.page(of: state.registry.relationships.values.map(\.message), by: \.trustDomain)
+      (response.federationRelationships, response.nextPageToken) = request.page(
+        of: state.registry.relationships.values.map(\.message), by: \.trustDomain)
     }
     for (method, exists) in [(ServerAPI.createRelationships, false), (ServerAPI.updateRelationships, true)] {
       admin(method) { state, request, response in
-        let mask =
-          exists && request.hasInputMask ? try Spire_RelationshipMask(serializedBytes: request.inputMask) : nil
-        response = Spire_BatchResponse(request) {
-          try state.store(Spire_FederationRelationship(serializedBytes: $0), exists: exists, mask).message
-            .serializedData()
+        let mask = exists && request.hasInputMask ? request.inputMask : nil
+        response.results = request.federationRelationships.map { message in
+          .with { result in
+            result.status = Spire_Status {
+              result.federationRelationship = try state.store(message, exists: exists, mask).message
+            }
+          }
         }
       }
     }
@@ -227,8 +239,10 @@ extension EmbeddedAuthority.State {
   }
 
   fileprivate mutating func store(
-    _ message: Spire_FederationRelationship, exists: Bool, _ mask: Spire_RelationshipMask?
-  ) throws -> FederationRelationship {
+    _ message: Spire_FederationRelationship, exists: Bool, _ mask: Spire_BatchRelationshipRequest.Mask?
+  )
+    throws -> FederationRelationship
+  {
     var new = try FederationRelationship(message)
     let old = registry.relationships[new.trustDomain]
     guard exists == (old != nil) else {
@@ -262,14 +276,11 @@ extension Message {
 }
 
 extension PageRequest {
-  /// Returns the requested page. A token is the key of the last item on the previous page.
-  fileprivate func page<Item: Message>(of items: [Item], by key: (Item) -> String) throws -> Spire_Page {
+  /// Returns the requested page and the next page token. A token is the key of the last item on the previous page.
+  fileprivate func page<Item>(of items: [Item], by key: (Item) -> String) -> (items: [Item], next: String) {
     let rest = items.filter { key($0) > pageToken }.sorted { key($0) < key($1) }
-    let count = pageSize > 0 ? min(Int(pageSize), rest.count) : rest.count
-    var page = Spire_Page()
-    page.items = try rest.prefix(count).map { try $0.serializedData() }
-    if count < rest.count { page.nextPageToken = key(rest[count - 1]) }
-    return page
+    guard pageSize > 0, rest.count > pageSize else { return (rest, "") }
+    return (Array(rest.prefix(Int(pageSize))), key(rest[Int(pageSize) - 1]))
   }
 }
 #endif

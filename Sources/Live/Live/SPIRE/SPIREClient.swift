@@ -62,25 +62,34 @@ public final class SPIREClient: Sendable {
     if let id { filter.bySpiffeID = id.message }
     if let parent { filter.byParentID = parent.message }
     return try await list(ServerAPI.listEntries, .with { $0.filter = try filter.serializedData() }) {
-      (entry: Spire_Entry) in try RegistrationEntry(entry)
+      ($0.entries, $0.nextPageToken)
     }
+    .map(RegistrationEntry.init)
   }
 
   /// Returns the registration entry with the given name. Throws `invalidArgument` if it does not exist.
   public func entry(named name: String) async throws -> RegistrationEntry {
-    try await RegistrationEntry(call(ServerAPI.getEntry, .init(name)))
+    try await RegistrationEntry(call(ServerAPI.getEntry, .with { $0.id = name }))
   }
 
   /// Creates registration entries and returns them with their server-assigned names.
   public func create(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
-    try await batch(ServerAPI.createEntries, entries.map(\.message), RegistrationEntry.init)
+    try await call(ServerAPI.createEntries, .with { $0.entries = entries.map(\.message) }).results
+      .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
   /// Updates registration entries, matched by name. Fields not represented in `RegistrationEntry` are left
   /// unchanged.
   public func update(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
-    try await batch(
-      ServerAPI.updateEntries, entries.map(\.message), mask: Spire_EntryMask.all, RegistrationEntry.init)
+    try await call(
+      ServerAPI.updateEntries,
+      .with {
+        $0.entries = entries.map(\.message)
+        $0.inputMask = .all
+      }
+    )
+    .results
+    .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
   /// Deletes registration entries and returns the name of each deleted entry.
@@ -92,7 +101,7 @@ public final class SPIREClient: Sendable {
 
   /// Lists the attested agents, including banned ones.
   public func agents() async throws -> [AttestedAgent] {
-    try await list(ServerAPI.listAgents, .init()) { (agent: Spire_Agent) in try AttestedAgent(agent) }
+    try await list(ServerAPI.listAgents, .init()) { ($0.agents, $0.nextPageToken) }.map(AttestedAgent.init)
   }
 
   /// Creates a join token that expires after `lifetime` seconds.
@@ -171,12 +180,14 @@ public final class SPIREClient: Sendable {
 
   /// Lists the bundles of federated trust domains.
   public func federatedBundles() async throws -> [TrustBundle] {
-    try await list(ServerAPI.listBundles, .init()) { (bundle: Spire_Bundle) in try TrustBundle(bundle) }
+    try await list(ServerAPI.listBundles, .init()) { ($0.bundles, $0.nextPageToken) }.map(TrustBundle.init)
   }
 
   /// Creates or replaces the bundles of other trust domains.
   public func set(_ bundles: [TrustBundle]) async throws -> [Result<TrustBundle, RegistryError>] {
-    try await batch(ServerAPI.setBundles, bundles.map(\.message), TrustBundle.init)
+    try await call(ServerAPI.setBundles, .with { $0.bundle = bundles.map(\.message) }).results.map {
+      try $0.status.result(TrustBundle($0.bundle))
+    }
   }
 
   /// Deletes the bundles of federated trust domains. A bundle cannot be deleted while a registration entry
@@ -187,19 +198,23 @@ public final class SPIREClient: Sendable {
 
   /// Lists the federation relationships, which specify the bundle endpoints of other trust domains.
   public func relationships() async throws -> [FederationRelationship] {
-    try await list(ServerAPI.listRelationships, .init()) { (each: Spire_FederationRelationship) in
-      try FederationRelationship(each)
-    }
+    try await list(ServerAPI.listRelationships, .init()) { ($0.federationRelationships, $0.nextPageToken) }.map(
+      FederationRelationship.init)
   }
 
   /// Creates federation relationships, or updates them if `exist` is true.
   public func set(_ relationships: [FederationRelationship], exist: Bool) async throws -> [Result<
     FederationRelationship, RegistryError
   >] {
-    let mask = Spire_RelationshipMask.with { ($0.bundleEndpointURL, $0.bundleEndpointProfile) = (true, true) }
-    let method = exist ? ServerAPI.updateRelationships : ServerAPI.createRelationships
-    return try await batch(
-      method, relationships.map(\.message), mask: exist ? mask : nil, FederationRelationship.init)
+    let request = Spire_BatchRelationshipRequest.with {
+      $0.federationRelationships = relationships.map(\.message)
+      if exist {
+        $0.inputMask.bundleEndpointURL = true
+        $0.inputMask.bundleEndpointProfile = true
+      }
+    }
+    return try await call(exist ? ServerAPI.updateRelationships : ServerAPI.createRelationships, request).results
+      .map { try $0.status.result(FederationRelationship($0.federationRelationship)) }
   }
 
   /// Deletes federation relationships. The bundles of those trust domains are kept.
@@ -218,7 +233,7 @@ public final class SPIREClient: Sendable {
           // SPIRE exposes the health service only on its Unix socket.
           if case .tcp = server {
             _ = try await connection.call(ServerAPI.getBundle, Empty(), timeout: timeout)
-          } else if try await connection.call(ServerAPI.health, Empty(), timeout: timeout).value != 1 {
+          } else if try await connection.call(ServerAPI.health, Empty(), timeout: timeout).status != 1 {
             throw RPCError(code: .unavailable, message: "the SPIRE server reports that it is not serving")
           }
         }
@@ -228,37 +243,26 @@ public final class SPIREClient: Sendable {
     return all
   }
 
-  private func delete(_ method: ServerAPI.Batch, _ names: [String]) async throws -> [Result<String, RegistryError>]
-  {
-    try await call(method, .with { $0.items = names.map { Data($0.utf8) } }).values {
-      String(decoding: $0, as: UTF8.self)
-    }
+  private func delete(_ method: ServerAPI.Deletion, _ names: [String]) async throws -> [Result<
+    String, RegistryError
+  >] {
+    try await call(method, .with { $0.ids = names }).results.map { $0.status.result($0.id) }
   }
 
-  private func batch<Item: Message, Value>(
-    _ method: ServerAPI.Batch, _ items: [Item], mask: (any Message)? = nil, _ read: (Item) throws -> Value
-  ) async throws -> [Result<Value, RegistryError>] {
-    var request = Spire_BatchRequest()
-    request.items = try items.map { try $0.serializedData() }
-    if let mask { request.inputMask = try mask.serializedData() }
-    return try await call(method, request).values { try read(Item(serializedBytes: $0)) }
-  }
-
-  private func list<Request: PageRequest, Item: Message, Value>(
-    _ method: SPIREMethod<Request, Spire_Page>, _ request: Request, _ read: (Item) throws -> Value
-  ) async throws -> [Value] {
-    let items: [Data] = try await withFailover { connection in
+  private func list<Request: PageRequest, Response, Item>(
+    _ method: SPIREMethod<Request, Response>, _ request: Request, page: (Response) -> (items: [Item], next: String)
+  ) async throws -> [Item] {
+    try await withFailover { connection in
       var request = request
-      var all = [Data]()
+      var all = [Item]()
       request.pageSize = 500
       repeat {
-        let page = try await connection.call(method, request, timeout: timeout)
-        all += page.items
-        request.pageToken = page.nextPageToken
+        let (items, next) = page(try await connection.call(method, request, timeout: timeout))
+        all += items
+        request.pageToken = next
       } while !request.pageToken.isEmpty
       return all
     }
-    return try items.map { try read(Item(serializedBytes: $0)) }
   }
 
   private func call<Request, Response>(_ method: SPIREMethod<Request, Response>, _ request: Request) async throws

@@ -114,8 +114,8 @@ extension TrustBundle {
   init(_ message: Spire_Bundle) throws {
     self.init(
       try TrustDomain(nameOrID: message.trustDomain),
-      x509Authorities: message.x509Authorities.map { Array($0.der) },
-      jwtAuthorities: Dictionary(message.jwtAuthorities.map { ($0.keyID, Array($0.der)) }) { $1 },
+      x509Authorities: message.x509Authorities.map { Array($0.asn1) },
+      jwtAuthorities: Dictionary(message.jwtAuthorities.map { ($0.keyID, Array($0.publicKey)) }) { $1 },
       sequence: message.sequenceNumber, refreshHint: message.refreshHint)
   }
 
@@ -124,11 +124,11 @@ extension TrustBundle {
       $0.trustDomain = "\(trustDomain)"
       $0.sequenceNumber = sequence
       $0.refreshHint = refreshHint
-      $0.x509Authorities = x509Authorities.map { der in .with { $0.der = Data(der) } }
+      $0.x509Authorities = x509Authorities.map { der in .with { $0.asn1 = Data(der) } }
       $0.jwtAuthorities = jwtAuthorities.sorted { $0.key < $1.key }.map { name, der in
         .with {
           $0.keyID = name
-          $0.der = Data(der)
+          $0.publicKey = Data(der)
         }
       }
     }
@@ -151,29 +151,21 @@ extension FederationRelationship {
   }
 }
 
-extension Spire_BatchResponse {
-  /// Applies `change` to each item of a batch, and captures what it returns or throws.
-  init(_ request: Spire_BatchRequest, _ change: (Data) throws -> Data) {
+extension Spire_Status {
+  /// Runs `change` and captures its outcome as the status of one batch item.
+  init(of change: () throws -> Void) {
     self.init()
-    for item in request.items {
-      var result = Result()
-      do {
-        result.item = try change(item)
-        result.status.message = "OK"
-      } catch {
-        result.item = item
-        result.status.code = Int32(RPCError(rejecting: error).code.rawValue)
-        result.status.message = "\(error)"
-      }
-      results.append(result)
+    do {
+      try change()
+      message = "OK"
+    } catch {
+      code = Int32(RPCError(rejecting: error).code.rawValue)
+      message = "\(error)"
     }
   }
 
-  func values<Value>(_ read: (Data) throws -> Value) rethrows -> [Swift.Result<Value, RegistryError>] {
-    try results.map { result in
-      guard result.status.code != 0 else { return .success(try read(result.item)) }
-      return .failure(RegistryError(.init(rawValue: result.status.code) ?? .unknown, result.status.message))
-    }
+  func result<Value>(_ value: @autoclosure () throws -> Value) rethrows -> Result<Value, RegistryError> {
+    code == 0 ? .success(try value()) : .failure(RegistryError(.init(rawValue: code) ?? .unknown, message))
   }
 }
 

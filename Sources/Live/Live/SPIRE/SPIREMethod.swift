@@ -18,35 +18,39 @@ enum ServerAPI {
   private static let entry = "spire.api.server.entry.v1.Entry", agent = "spire.api.server.agent.v1.Agent"
   private static let bundle = "spire.api.server.bundle.v1.Bundle", svid = "spire.api.server.svid.v1.SVID"
   private static let domain = "spire.api.server.trustdomain.v1.TrustDomain"
-  typealias Batch = SPIREMethod<Spire_BatchRequest, Spire_BatchResponse>
+  typealias Deletion = SPIREMethod<Spire_BatchDeleteRequest, Spire_BatchDeleteResponse>
+  typealias Entries = SPIREMethod<Spire_BatchEntryRequest, Spire_BatchEntryResponse>
+  typealias Relationships = SPIREMethod<Spire_BatchRelationshipRequest, Spire_BatchRelationshipResponse>
 
-  static let listEntries = SPIREMethod<Spire_FilteredListRequest, Spire_Page>(entry, "ListEntries")
-  static let getEntry = SPIREMethod<Google_Protobuf_StringValue, Spire_Entry>(entry, "GetEntry")
-  static let createEntries = Batch(entry, "BatchCreateEntry")
-  static let updateEntries = Batch(entry, "BatchUpdateEntry")
-  static let deleteEntries = Batch(entry, "BatchDeleteEntry")
+  static let listEntries = SPIREMethod<Spire_FilteredListRequest, Spire_ListEntriesResponse>(entry, "ListEntries")
+  static let getEntry = SPIREMethod<Spire_GetRequest, Spire_Entry>(entry, "GetEntry")
+  static let createEntries = Entries(entry, "BatchCreateEntry")
+  static let updateEntries = Entries(entry, "BatchUpdateEntry")
+  static let deleteEntries = Deletion(entry, "BatchDeleteEntry")
 
-  static let listAgents = SPIREMethod<Spire_FilteredListRequest, Spire_Page>(agent, "ListAgents")
+  static let listAgents = SPIREMethod<Spire_FilteredListRequest, Spire_ListAgentsResponse>(agent, "ListAgents")
   static let attestAgent = SPIREMethod<Spire_AttestAgentRequest, Spire_AttestAgentResponse>(agent, "AttestAgent")
   static let banAgent = SPIREMethod<Spire_AgentRequest, Empty>(agent, "BanAgent")
   static let deleteAgent = SPIREMethod<Spire_AgentRequest, Empty>(agent, "DeleteAgent")
   static let createJoinToken = SPIREMethod<Spire_CreateJoinTokenRequest, Spire_JoinToken>(agent, "CreateJoinToken")
 
   static let getBundle = SPIREMethod<Empty, Spire_Bundle>(bundle, "GetBundle")
-  static let listBundles = SPIREMethod<Spire_ListRequest, Spire_Page>(bundle, "ListFederatedBundles")
-  static let setBundles = Batch(bundle, "BatchSetFederatedBundle")
-  static let deleteBundles = Batch(bundle, "BatchDeleteFederatedBundle")
+  static let listBundles = SPIREMethod<Spire_ListRequest, Spire_ListFederatedBundlesResponse>(
+    bundle, "ListFederatedBundles")
+  static let setBundles = SPIREMethod<Spire_BatchBundleRequest, Spire_BatchBundleResponse>(
+    bundle, "BatchSetFederatedBundle")
+  static let deleteBundles = Deletion(bundle, "BatchDeleteFederatedBundle")
 
-  static let mintX509 = SPIREMethod<Spire_X509SVIDRequest, Spire_X509SVIDResponse>(svid, "MintX509SVID")
+  static let mintX509 = SPIREMethod<Spire_MintX509SVIDRequest, Spire_MintX509SVIDResponse>(svid, "MintX509SVID")
   static let mintJWT = SPIREMethod<Spire_MintJWTSVIDRequest, Spire_MintJWTSVIDResponse>(svid, "MintJWTSVID")
 
-  static let listRelationships = SPIREMethod<Spire_ListRequest, Spire_Page>(domain, "ListFederationRelationships")
-  static let createRelationships = Batch(domain, "BatchCreateFederationRelationship")
-  static let updateRelationships = Batch(domain, "BatchUpdateFederationRelationship")
-  static let deleteRelationships = Batch(domain, "BatchDeleteFederationRelationship")
+  static let listRelationships = SPIREMethod<Spire_ListRequest, Spire_ListRelationshipsResponse>(
+    domain, "ListFederationRelationships")
+  static let createRelationships = Relationships(domain, "BatchCreateFederationRelationship")
+  static let updateRelationships = Relationships(domain, "BatchUpdateFederationRelationship")
+  static let deleteRelationships = Deletion(domain, "BatchDeleteFederationRelationship")
 
-  /// The response is a status, of which 1 means SERVING.
-  static let health = SPIREMethod<Empty, Google_Protobuf_Int32Value>("grpc.health.v1.Health", "Check")
+  static let health = SPIREMethod<Empty, Spire_HealthCheckResponse>("grpc.health.v1.Health", "Check")
 }
 
 enum WorkloadAPI {
