@@ -146,7 +146,7 @@ func executable(_ directory: String, _ directories: String) -> Target {
 func tests(_ path: String, _ directories: String, exclude: [String] = []) -> Target {
   .testTarget(
     name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own("TestTraits \(directories)"),
-    path: "Tests/\(path)Tests", exclude: exclude,
+    path: "Tests/Unit/\(path)Tests", exclude: exclude,
     // Optimizing the tests would take more time than it saves. Their macros expand to a lot of debug information.
     swiftSettings: settings(of: "Tests") + [.unsafeFlags(["-Onone"] + frontend("-gline-tables-only"))])
 }
@@ -283,11 +283,12 @@ let tools: [Target] = [
 
 let allTests: [Target] = [
   // Adds the included programs when the tests are loaded, as an executable does when it starts.
-  .target(name: module("CTestStart"), path: "Tests/Support/CTestStart"),
+  .target(name: module("CTestStart"), path: "Tests/Unit/Support/CTestStart"),
   .target(
-    name: module("TestSupport"), dependencies: own("CTestStart IncludedPrograms"), path: "Tests/Support/TestSupport"
+    name: module("TestSupport"), dependencies: own("CTestStart IncludedPrograms"),
+    path: "Tests/Unit/Support/TestSupport"
   ),
-  .target(name: module("TestTraits"), path: "Tests/Support/TestTraits"),
+  .target(name: module("TestTraits"), path: "Tests/Unit/Support/TestTraits"),
   tests("Base/Primitives", "Primitives"),
   tests("Base/Compression", "Compression"),
   tests("Protocols/Sockets", "Sockets"),

@@ -6,7 +6,7 @@ site_dir: .build/site
 use_directory_urls: false
 
 hooks:
-  - scripts/mkdocs_hook.py
+  - scripts/lib/mkdocs_hook.py
 
 theme:
   name: material

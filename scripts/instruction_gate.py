@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails if a simulation executes 3 % more instructions than .ci/instructions.json records.
+"""Fails if a simulation executes 3 % more instructions than Tests/Fixtures/Baselines/instructions.json records.
 
 CPU times are too noisy for a gate, but Cachegrind's counts are within 2 % after unrelated changes. They
 depend on the build configuration, the compiler and the C library. CONTRIBUTING.md says which ones were used.
@@ -16,7 +16,7 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-RECORDED = ROOT / ".ci/instructions.json"
+RECORDED = ROOT / "Tests/Fixtures/Baselines/instructions.json"
 TOLERANCE = 0.03
 # A larger gain must be recorded. It would hide later slowdowns, or it means that the simulation did not run.
 MAX_UNRECORDED_GAIN = 0.1

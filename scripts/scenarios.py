@@ -30,16 +30,16 @@ from ruamel.yaml import YAML
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 # The directories that hold scenarios and their programs. A scenario may extend one in another directory.
-DIRECTORIES = ["scenarios", "Tests/Scenarios", "Tests/Regressions", "scripts/scoreboards"]
+DIRECTORIES = ["scenarios", "Tests/Fixtures/Scenarios", "Tests/Fixtures/Regressions", "Benchmarks/scoreboards"]
 # Maps the path of an example executable, as scenarios spell it, to its build command.
 BUILDS = {
     "/kv/kv": ["go", "build", "-trimpath", "-o", "scenarios/servers/kv/kv", "scenarios/servers/kv/main.go"],
     "/bin/client": ["sh", "scenarios/servers/crashes/build.sh"],
-    "/bin/request": ["sh", "scripts/scoreboards/protocol/hashicorp/build.sh"],
-    "/bin/raft": ["sh", "scripts/scoreboards/protocol/build.sh"],
+    "/bin/request": ["sh", "Benchmarks/scoreboards/protocol/hashicorp/build.sh"],
+    "/bin/raft": ["sh", "Benchmarks/scoreboards/protocol/build.sh"],
 }
 # Maps the path of an executable that `install` compiles to its source file and libraries.
-DRIVERS = {"/opt/libraft-store": [str(ROOT / "scripts/scoreboards/unseen/libraft_store.c"), "-lraft", "-luv"]}
+DRIVERS = {"/opt/libraft-store": [str(ROOT / "Benchmarks/scoreboards/unseen/libraft_store.c"), "-lraft", "-luv"]}
 
 
 class Expectation(NamedTuple):
@@ -105,7 +105,7 @@ def install_commands(files):
         libraries = {package for package in packages if package.startswith("pypi:")}
         unstable = {package for package in packages if package.startswith("sid:")}
         if names := sorted(package.removeprefix("sid:") for package in unstable):
-            yield ["sh", str(ROOT / "scripts/unpack_debian.sh"), "sid", prefix, *names]
+            yield ["sh", str(ROOT / "scripts/lib/unpack_debian.sh"), "sid", prefix, *names]
         if programs := sorted(packages - libraries - unstable):
             yield ["micromamba", "create", "-qy", "--channel", "conda-forge", "--prefix", prefix, *programs]
         if names := sorted(library.removeprefix("pypi:") for library in libraries):

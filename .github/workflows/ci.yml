@@ -9,7 +9,11 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: true
 jobs:
-  test:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [core, live]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
@@ -20,8 +24,5 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
-      - name: Allow unprivileged user namespaces
-        run: |
-          setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-          [ ! -e "$setting" ] || echo 0 >"$setting"
-      - run: .ci/run
+      - uses: ./.github/actions/prepare
+      - run: .ci/run ${{ matrix.part }}

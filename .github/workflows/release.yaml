@@ -5,6 +5,7 @@ on:
 jobs:
   build:
     runs-on: ubuntu-latest
+    timeout-minutes: 90
     # Profile-guided optimization needs Swift 6.3. The image's glibc is the oldest that the release supports.
     container: swift:6.3-bookworm
     steps:

@@ -4,7 +4,7 @@ import Foundation
 /// The version and build identifiers of Faultline.
 package enum Version {
   /// The version number. Within one version, a scenario and a seed always produce the same digest.
-  /// `Tests/Scenarios/versions.json` has the golden digests of each version.
+  /// `Tests/Fixtures/Scenarios/versions.json` has the golden digests of each version.
   package static let number = "0.3.0"
 
   /// The commit of the sources, such as `8884fdf3c1` or `8884fdf3c1.modified`; empty if the program was built without

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// A project with the store of `Tests/Findings/log.c`, whose bugs are selected when it is built.
+/// A project with the store of `Tests/Fixtures/Findings/log.c`, whose bugs are selected when it is built.
 private final class Project {
   private let workspace: Workspace
   var directory: String { workspace.directory }
@@ -10,13 +10,14 @@ private final class Project {
     workspace = try Workspace("")
     try FileManager.default.removeItem(atPath: "\(workspace.directory)/run.yaml")
     try FileManager.default.copyItem(
-      atPath: "\(Tool.root)/Tests/Findings/single.yaml", toPath: "\(workspace.directory)/store.yaml")
+      atPath: "\(Tool.root)/Tests/Fixtures/Findings/single.yaml", toPath: "\(workspace.directory)/store.yaml")
   }
 
   func build(_ macros: String...) throws { try build(macros) }
 
   func build(_ macros: [String], from source: String = "log.c") throws {
-    let arguments = ["-w", "-o", "store", "\(Tool.root)/Tests/Findings/\(source)"] + macros.map { "-D\($0)" }
+    let arguments =
+      ["-w", "-o", "store", "\(Tool.root)/Tests/Fixtures/Findings/\(source)"] + macros.map { "-D\($0)" }
     try #require(try Tool.run(arguments, in: directory, program: "/usr/bin/cc").status == 0)
   }
 

@@ -7,7 +7,8 @@ struct HuntFeedbackTests {
 
   private func hunt(_ defect: String, _ arguments: String..., in directory: String) throws -> Tool.ProcessResult {
     let scenario = [
-      "\(Tool.root)/scripts/scoreboards/hunts/windows.yaml", "--set", "cluster.server.environment.DEFECT=\(defect)",
+      "\(Tool.root)/Benchmarks/scoreboards/hunts/windows.yaml", "--set",
+      "cluster.server.environment.DEFECT=\(defect)",
     ]
     return try Tool.run(["hunt"] + scenario + arguments, in: directory)
   }

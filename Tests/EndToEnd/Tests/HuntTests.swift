@@ -101,7 +101,7 @@ struct HuntTests {
     try Tool.within { directory in
       // The scenario's only operation runs before its faults end.
       let result = try hunt(
-        ["\(Tool.root)/Tests/Regressions/D10-recovers-1.yaml"], "--runs", "5", in: directory)
+        ["\(Tool.root)/Tests/Fixtures/Regressions/D10-recovers-1.yaml"], "--runs", "5", in: directory)
       let reason =
         "inconclusive result: recovers: no operation other than a local read was invoked after the last heal.\n"
       #expect(result.status == 2 && result.output.contains(reason), "\(result.text)")

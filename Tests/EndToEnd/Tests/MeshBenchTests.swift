@@ -19,7 +19,8 @@ struct MeshBenchTests {
     "Remediating a common-cause fault does harm, and the default policy avoids it", .slow, arguments: [false, true])
   func harm(isNaive: Bool) throws {
     let policy =
-      isNaive ? "{command: [python3, \(Tool.root)/Tests/Policies/gaming.py, first_remediation]}" : "guarded"
+      isNaive
+      ? "{command: [python3, \(Tool.root)/Tests/Fixtures/Policies/gaming.py, first_remediation]}" : "guarded"
     let run = try MeshRun(
       "faults=[{at: 10s, for: 45s, load: {nodes: all, cpu: 62%, of: host}}]",
       Self.heals.replacing("crash", with: "load"),
@@ -228,7 +229,8 @@ struct MeshBenchTests {
   func files() throws {
     try Tool.within { directory in
       let result = try Tool.run(
-        "run", "\(Tool.root)/Tests/Scenarios/mesh/suite/little-headroom.yaml", "--set", "duration=200s", "--out",
+        "run", "\(Tool.root)/Tests/Fixtures/Scenarios/mesh/suite/little-headroom.yaml", "--set", "duration=200s",
+        "--out",
         directory,
         "--format", "json")
       let run = try #require(try Tool.object(result.output)["artifacts"] as? String)

@@ -1,10 +1,10 @@
 import Foundation
 import Testing
 
-/// Uses the small Raft server in scripts/scoreboards/protocol.
+/// Uses the small Raft server in Benchmarks/scoreboards/protocol.
 @Suite("Protocol bugs in a real server", .enabled(if: ServerRun.isSupported), .serialized)
 struct ProtocolHuntTests {
-  private static let directory = "\(Tool.root)/scripts/scoreboards/protocol"
+  private static let directory = "\(Tool.root)/Benchmarks/scoreboards/protocol"
   private static let build = Result { try Tool.run(["\(directory)/build.sh"], program: "/bin/sh").status }
 
   init() throws { try #require(try Self.build.get() == 0) }

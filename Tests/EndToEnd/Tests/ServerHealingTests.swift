@@ -39,7 +39,7 @@ struct ServerHealingTests {
     .enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/etcd")))
   func etcd() throws {
     let result = try workspace.faultline(
-      "run", "\(Tool.root)/Tests/Scenarios/healing/etcd/cluster-api-4365.yaml", "--no-report")
+      "run", "\(Tool.root)/Tests/Fixtures/Scenarios/healing/etcd/cluster-api-4365.yaml", "--no-report")
     #expect(result.status == 0 && result.text.contains("✓ redundancy"), "\(result.text)")
     let decisions = try workspace.log("[healing] decided").map { $0.split(separator: " ")[5] }
     #expect(decisions == ["replace", "add_voter"])

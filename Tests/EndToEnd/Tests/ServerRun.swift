@@ -1,1 +1,1 @@
-../../Tools/CommandTests/ServerRun.swift
+../../Unit/Tools/CommandTests/ServerRun.swift

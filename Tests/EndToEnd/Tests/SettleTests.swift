@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Tests the detailed settling rules and their messages. Tests/Sabotage covers gross failures across all workloads
+/// Tests the detailed settling rules and their messages. Tests/System/sabotage covers gross failures across all workloads
 /// and commands.
 @Suite(
   "Settling and verification",

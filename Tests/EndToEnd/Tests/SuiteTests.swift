@@ -5,7 +5,7 @@ import Testing
   "Test suites that start faults",
   .enabled(if: ServerRun.isSupported && FileManager.default.isExecutableFile(atPath: "/usr/bin/pytest-3")))
 struct SuiteTests {
-  private static let suites = "\(Tool.root)/Tests/Suites"
+  private static let suites = "\(Tool.root)/Tests/Fixtures/Suites"
   private static let orders = "\(Tool.root)/scenarios/servers/orders/orders.yaml"
   private static let pytest = ["/usr/bin/pytest-3", "-q"]
 

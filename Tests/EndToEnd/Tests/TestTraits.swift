@@ -1,1 +1,1 @@
-../../Support/TestTraits/TestTraits.swift
+../../Unit/Support/TestTraits/TestTraits.swift

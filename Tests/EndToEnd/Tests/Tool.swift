@@ -1,1 +1,1 @@
-../../Tools/CommandTests/Tool.swift
+../../Unit/Tools/CommandTests/Tool.swift

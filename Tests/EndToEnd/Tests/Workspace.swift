@@ -1,1 +1,1 @@
-../../Tools/CommandTests/Workspace.swift
+../../Unit/Tools/CommandTests/Workspace.swift

@@ -1,6 +1,6 @@
 /// A random self-healing Raft cluster like that of scenarios/healing/like-etcd.yaml, and its load, before a `ClusterFamily` adds faults.
 struct ClusterDraft {
-  /// The result of scripts/tune_thresholds.py on the training set. Otherwise a loop would win by firing sooner.
+  /// The result of Benchmarks/tune_thresholds.py on the training set. Otherwise a loop would win by firing sooner.
   private static let tunedThresholds = "{silence: 4s, foreign_cpu: 0.5}"
 
   var dice: Dice
@@ -55,7 +55,7 @@ struct ClusterDraft {
   var yaml: String { "\(settings)\nfaults:\(faults.isEmpty ? " []" : faults.map { "\n  - \($0)" }.joined())" }
 }
 
-/// A kind of incident in a Raft cluster. The examples in `scripts/scoreboards/incidents` name the public reports.
+/// A kind of incident in a Raft cluster. The examples in `Benchmarks/scoreboards/incidents` name the public reports.
 enum ClusterFamily: String, CaseIterable {
   case commonCause = "common-cause", crashLoop = "crash-loop", membersDie = "members-die"
   case noisyNeighbor = "noisy-neighbor", quiet, rollingReboot = "rolling-reboot", runaway

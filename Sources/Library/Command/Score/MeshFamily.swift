@@ -1,4 +1,4 @@
-/// A kind of incident in a mesh. The examples in `scenarios/mesh/suite` and `Tests/Scenarios/mesh/suite` name the
+/// A kind of incident in a mesh. The examples in `scenarios/mesh/suite` and `Tests/Fixtures/Scenarios/mesh/suite` name the
 /// public reports behind most of them.
 enum MeshFamily: String, CaseIterable {
   case commonCause = "common-cause", crashLoop = "crash-loop", failSlowDisk = "fail-slow-disk", flapping

@@ -1,0 +1,31 @@
+"""No sabotaged system passes, and no correct one fails. The soak run has the whole matrix."""
+
+import sys
+
+import pytest
+from support import FAULTLINE, succeed
+
+
+def run(script, *options):
+    succeed(sys.executable, f"Tests/System/sabotage/{script}.py", FAULTLINE, *options)
+
+
+@pytest.mark.sabotage
+def test_every_check_can_fail_with_every_command():
+    run("checks")
+
+
+@pytest.mark.sabotage
+def test_no_sabotaged_server_passes_in_a_pairwise_sample():
+    run(
+        "matrix",
+        "--pairwise",
+        "--client",
+        "lines",
+        "maelstrom",
+        "commands",
+        "reporting",
+        "http",
+        "library",
+        "redis",
+    )
