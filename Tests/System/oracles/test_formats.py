@@ -25,5 +25,5 @@ def test_opentelemetry_and_prometheus_read_a_run(tmp_path, scenario):
     options = ["--out", tmp_path, "--quiet", "--artifacts=all", "--no-gzip"]
     succeed(FAULTLINE, "run", f"scenarios/raft/{scenario}.yaml", *options)
     (run,) = (path.parent for path in tmp_path.glob("*/*/summary.json"))
-    succeed(sys.executable, f"{HERE}/check_trace.py", run)
+    succeed(sys.executable, "Tests/System/check_trace.py", run)
     succeed("sh", f"{HERE}/check_metrics.sh", run)
