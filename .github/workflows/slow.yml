@@ -25,6 +25,12 @@ jobs:
       - run: .ci/slow ${{ matrix.part }}
   # What a new user does, with the newest compiler. Warnings are not errors here.
   latest-swift:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [native, swiftbuild]
+    env:
+      FAULTLINE_BUILD_SYSTEM: ${{ matrix.system }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
@@ -36,4 +42,4 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: ./faultline run scenarios/healing/members-die.yaml
       - run: ./faultline test
-      - run: swift test --package-path Examples/Note
+      - run: swift test --package-path Examples/Note --build-system ${{ matrix.system }}

@@ -41,7 +41,7 @@ struct HuntTests {
     arguments: Repository.paths.filter { $0.hasPrefix("Tests/Fixtures/Scenarios/hunt") })
   func complete(path: String) throws {
     let text = try String(contentsOfFile: "\(Repository.root)/\(path)", encoding: .utf8)
-    let checks = try #require(Self.checks[String(path.split(separator: "/")[2])])
+    let checks = try #require(Self.checks[String(path.split(separator: "/")[3])])
     #expect(checks.filter { !text.contains("\n  - \($0)") } == [])
   }
 }

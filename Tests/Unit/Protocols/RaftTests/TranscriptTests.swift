@@ -28,7 +28,7 @@ struct TranscriptTests {
   @Test("The transcript in the documentation produces the output shown there")
   func documentation() throws {
     let index = Self.directory.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-      .deletingLastPathComponent()
+      .deletingLastPathComponent().deletingLastPathComponent()
       .appendingPathComponent("docs/internals/transcripts.md")
     let page = try String(contentsOf: index, encoding: .utf8)
     let parts = page.components(separatedBy: "```transcript\n")

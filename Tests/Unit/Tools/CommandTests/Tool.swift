@@ -20,10 +20,8 @@ struct Tool {
     .appendingPathComponent("faultline").path
 
   /// The end-to-end tests compile this file through a symlink.
-  static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().appendingPathComponent(
-    "../../../../.."
-  )
-  .standardized.path
+  static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
+    .appendingPathComponent("../../../../..").standardized.path
 
   static let leaderCrash = "\(root)/scenarios/raft/leader-crash.yaml"
 
