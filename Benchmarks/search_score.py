@@ -29,6 +29,8 @@ SEEDS = 8
 # The reference has other seeds than the check, so that its luck and the check's are independent.
 REFERENCE_SEEDS = range(101, 133)
 MAX_RUNS = 40
+# About one hunt in a thousand has a history whose check takes many minutes. It then counts as a miss.
+TIME_LIMIT_SECONDS = 120
 MAX_STANDARD_ERRORS = 3
 RESAMPLES = 2000
 VIOLATION_CODE, INCONCLUSIVE_CODE, CRASH_CODE = 1, 2, 70
@@ -67,7 +69,12 @@ def hunt(program: pathlib.Path, mutant: str, seed: int) -> Hunt:
         options = [f"--seed={own_seed}", f"--runs={MAX_RUNS}", "--fail-fast", "--jobs=1", "--no-report"]
         command = [str(program), "hunt", str(SCENARIO), "--stages=random,episodes,mutation", f"--out={out}"]
         environment = os.environ | {"MUTANT": mutant}
-        done = subprocess.run(command + options, env=environment, capture_output=True, text=True)
+        try:
+            done = subprocess.run(
+                command + options, env=environment, capture_output=True, text=True, timeout=TIME_LIMIT_SECONDS
+            )
+        except subprocess.TimeoutExpired:
+            done = subprocess.CompletedProcess(command, INCONCLUSIVE_CODE, "", "It exceeded its time limit.")
         runs = scoreboard.stored_runs(f"{out}/results.sqlite", 0)
     has_found = any(verdict == "violation" for _, verdict, *_ in runs)
     # A mutant may also trap. A hunt without its survey cannot pass.

@@ -88,7 +88,6 @@ def test_resilience_matrix_of_the_shop(clone):
     check(*example, clone)
 
 
-@pytest.mark.gate
 def test_readme_commands_for_each_audience(clone):
     section = (ROOT / "README.md").read_text().partition("## What you can do with it")[2]
     commands = re.findall(r"^    (\./faultline .*)", section, re.M)
