@@ -56,14 +56,14 @@ def shows(bug, point, verdict, _cpu_ns, sentence, record):
     return re.search(bug.failure, scoreboard.failure_text(sentence, record))
 
 
-def missed_bugs(program, survey, *options):
+def missed_bugs(program, survey):
     """Returns the names of the bugs that no row shows."""
     # PATH would silently fall back to Debian's version of a server.
     for directory in re.findall(r"/opt/[^/]+", " ".join(survey.settings)):
         assert os.path.isdir(directory), f"{directory} is missing; install it with scripts/scenarios.py"
     missed, runs = survey.bugs, 0
     with tempfile.TemporaryDirectory() as out, tempfile.TemporaryFile("w+") as log:
-        command = [program, "hunt", survey.scenario, *(f"--set={each}" for each in survey.settings), *options]
+        command = [program, "hunt", survey.scenario, *(f"--set={each}" for each in survey.settings)]
         command += ["--stages=survey", "--for=1h", "--jobs=1", "--no-report", f"--out={out}"]
         environment = os.environ | {"MUTANT": survey.mutant}
         with subprocess.Popen(command, env=environment, stdout=log, stderr=log) as process:
