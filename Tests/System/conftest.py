@@ -53,5 +53,6 @@ def example_raft():
 def debian(tmp_path_factory):
     """A Debian root file system with Python and Redis. Building it needs root."""
     root = tmp_path_factory.mktemp("debian") / "root"
+    root.parent.chmod(0o755)
     succeed("mmdebstrap", "--variant=essential", "--include=python3-venv,redis-server,gosu", "bookworm", root)
     return root
