@@ -53,6 +53,7 @@ def example_raft():
 def debian(tmp_path_factory):
     """A Debian root file system with Python and Redis. Building it needs root."""
     root = tmp_path_factory.mktemp("debian") / "root"
-    root.parent.chmod(0o755)
     succeed("mmdebstrap", "--variant=essential", "--include=python3-venv,redis-server,gosu", "bookworm", root)
+    # Tests also use it as another user.
+    succeed("chmod", "-R", "a+rX", root.parent)
     return root

@@ -281,7 +281,8 @@ def test_a_standard_library_without_bytecode_is_compiled_once(tmp_path, debian):
 
 def test_a_compose_project_has_its_verdict(tmp_path, monkeypatch, debian):
     project = shutil.copytree(ROOT / "scenarios/servers/notes", tmp_path / "notes")
-    monkeypatch.setenv("PYTHON_IMAGE", str(debian))
+    succeed("cp", "-a", debian, project / "python")
+    monkeypatch.setenv("PYTHON_IMAGE", "./python")
     command = [FAULTLINE, "run", project / "compose.yaml", "--out", tmp_path / "runs"]
     succeed(*command, "--twice")
     done = call(*command, "--set", "faults=[{at: 2s, for: 100ms, power: notes, keeps: nothing}]")
