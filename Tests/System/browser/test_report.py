@@ -447,7 +447,7 @@ def test_the_report_prints_and_shows_charts_without_javascript(browser, crash):
 
 def test_a_run_without_a_tape_has_a_partial_report(browser, crash, tmp_path):
     for file in crash.iterdir():
-        if file.name != "tape.jsonl":
+        if file.name not in ("tape.jsonl", "report.html"):
             (tmp_path / file.name).write_bytes(file.read_bytes())
     subprocess.run([FAULTLINE, "report", str(tmp_path), "--quiet"], cwd=ROOT, check=True)
     with Page(browser, tmp_path) as page:
