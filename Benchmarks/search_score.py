@@ -135,8 +135,12 @@ def main() -> None:
         "--record", action="store_true", help="measure a new reference; give the reason in the commit"
     )
     arguments = parser.parse_args()
+    if arguments.seeds < 1:
+        parser.error(f"found --seeds {arguments.seeds}; expected at least 1")
     if not arguments.program:
         mutants.build()
+    elif not arguments.program.is_file():
+        parser.error(f"found --program {arguments.program}; expected an executable")
     program, reference = arguments.program or mutants.PROGRAM, read_reference()
     if arguments.record:
         write_reference(measure(program, list(reference), REFERENCE_SEEDS))

@@ -17,6 +17,7 @@ from support import ROOT
 
 POLL_SECONDS = 0.1
 VIOLATION_CODE, CRASH_CODE = 1, 70
+VERDICT_CODES = [0, VIOLATION_CODE, 2]
 INTERRUPTED_CODES = [130, -signal.SIGINT]
 
 
@@ -75,9 +76,10 @@ def missed_bugs(program, survey):
                     runs += 1
                     missed = [bug for bug in missed if not shows(bug, *run)]
             process.send_signal(signal.SIGINT)
-        # A mutant may also trap.
-        expected = [VIOLATION_CODE, *INTERRUPTED_CODES] + [CRASH_CODE] * bool(survey.mutant)
+        # A survey that broke off has not shown that a bug is absent. Only a mutant may trap.
+        expected = VERDICT_CODES if missed else [VIOLATION_CODE, *INTERRUPTED_CODES]
+        has_trapped = survey.mutant and process.returncode == CRASH_CODE
         log.seek(0)
         assert runs, log.read()
-        assert missed or process.returncode in expected, f"exited with {process.returncode}:\n{log.read()}"
+        assert has_trapped or process.returncode in expected, f"exited with {process.returncode}:\n{log.read()}"
     return [bug.name for bug in missed]
