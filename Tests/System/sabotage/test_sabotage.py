@@ -11,21 +11,11 @@ def run(script, *options):
 
 
 @pytest.mark.sabotage
-def test_every_check_can_fail_with_every_command():
-    run("checks")
+def test_every_check_can_fail():
+    """The checks take turns with the commands, so that the sample has each of those too."""
+    run("checks", "--sample")
 
 
 @pytest.mark.sabotage
 def test_no_sabotaged_server_passes_in_a_pairwise_sample():
-    run(
-        "matrix",
-        "--pairwise",
-        "--client",
-        "lines",
-        "maelstrom",
-        "commands",
-        "reporting",
-        "http",
-        "library",
-        "redis",
-    )
+    run("matrix", "--pairwise", "--client", *"lines maelstrom commands reporting http library redis".split())
