@@ -47,7 +47,7 @@ struct HuntTests {
     try Tool.within { directory in
       let arguments = ["hunt", Tool.leaderCrash, "--runs", "10", "--out", "h"]
       try Tool.run(arguments, in: directory)
-      try Tool.query(#"UPDATE trials SET record = replace(record, '"point":0', '"point":7')"#, in: "\(directory)/h")
+      try Tool.query(#"UPDATE trials SET record = replace(record, '"pass"', '"violation"')"#, in: "\(directory)/h")
       let damaged = try Tool.run(arguments, in: directory)
       #expect(damaged.status == 65 && damaged.errors.contains("is damaged: the record of run 1"), "\(damaged.text)")
       #expect(try Tool.run(arguments + ["--fresh"], in: directory).status == 0)
