@@ -19,10 +19,24 @@ PLANTED = [
     "D20-heartbeat-commit-unlimited",
     "D29-snapshot-sets-term",
 ]
+KNOWN = """
+    etcd-18089 galera-stale-read mariadb-lost-update mariadb-repeated-read mongodb-rollback nats-7564 nats-7567
+    postgres-g2-item redis-14058 redis-3730 redis-sentinel sqlite-journal zookeeper-2003 zookeeper-2332
+    zookeeper-snapshot
+    """.split()
+UNSEEN = "pysyncobj-131 pysyncobj-167 pysyncobj-201 raftos-25 raftos-26 raftos-27 raftos-30 redis-12761".split()
 SERVICES = """
     apscheduler-1132 celery-8030 dify-40448 dramatiq-207 go-36026 magistrala-1681 moby-31208 node-postgres-1707
+    node-postgres-2973 opnsense-1787 pgbouncer-138 pq-939 psycopg-509 redis-py-1305 redis-py-2624 redis-py-3034
+    redis-py-977 redis-rb-668 rq-1836 rq-998 ws-759
     """.split()
-REAL_PROGRAMS = [*surveys.of_systems("planted", PLANTED), *surveys.of_services(SERVICES)]
+REAL_PROGRAMS = [
+    *surveys.of_systems("planted", PLANTED),
+    *surveys.of_systems("known", KNOWN),
+    *surveys.of_systems("unseen", UNSEEN),
+    *surveys.of_systems("autopilot", ["consul-8118"]),
+    *surveys.of_services(SERVICES),
+]
 
 
 def name(survey):
@@ -47,3 +61,14 @@ def test_the_survey_finds_nothing_without_a_mutant(mutated, scenario):
 @pytest.mark.parametrize("survey", REAL_PROGRAMS, ids=name)
 def test_the_survey_finds_a_bug_of_a_real_program(survey):
     assert surveys.missed_bugs(FAULTLINE, survey) == []
+
+
+@pytest.mark.gate
+def test_a_survey_that_broke_off_does_not_show_that_a_bug_is_absent(monkeypatch, tmp_path):
+    program = tmp_path / "faultline"
+    program.write_text(f"#!/bin/sh\nexit {surveys.CRASH_CODE}\n")
+    program.chmod(0o755)
+    monkeypatch.setattr(surveys.scoreboard, "stored_runs", lambda *_: [(0, "pass", 0, "", "{}")])
+    survey = surveys.Survey(tmp_path / "any.yaml", [], [surveys.Bug("any failure", "", ".")])
+    with pytest.raises(AssertionError, match=f"exited with {surveys.CRASH_CODE}"):
+        surveys.missed_bugs(program, survey)
