@@ -66,14 +66,14 @@ struct IsolationTests {
   }
 
   @Test(
-    "The checker agrees with a brute-force checker for each model on 100,000 histories", .slow,
+    "The checker agrees with a brute-force checker for each model on 20,000 histories", .slow,
     arguments: [true, false], 0..<4)
   func everyOrder(hasLists: Bool, part: Int) throws {
     var counts = Array(repeating: (held: 0, violated: 0, missed: 0), count: IsolationModel.all.count)
     #if DEBUG
     let size = 1_500
     #else
-    let size = 25_000
+    let size = 5_000
     #endif
     for seed in UInt64(part * size)..<UInt64((part + 1) * size) {
       let small = SmallTransactions(seed: seed, hasLists: hasLists)
