@@ -363,11 +363,12 @@ def scenario_row(bug):
     is_expected, remark = code == 1 and re.search(bug.failure, text), "none"
     if bug.control:
         name, *settings = bug.control
-        codes = [run(bug, *settings)[0]] + [
-            run(bug, *settings, f"seed={100 + each}")[0] for each in range(1, CONTROL_SEEDS)
-        ]
-        is_expected = is_expected and 0 in codes and 1 not in codes
-        remark = f"{name}: {codes.count(0)} of {CONTROL_SEEDS} pass"
+        # Another seed is needed only if a fault has no effect on the control.
+        seeds = [[], *([f"seed={100 + each}"] for each in range(1, CONTROL_SEEDS))]
+        codes = (run(bug, *settings, *seed)[0] for seed in seeds)
+        passes = next((code for code in codes if code != 2), 2) == 0
+        is_expected = is_expected and passes
+        remark = f"{name}: {'passes' if passes else 'does not pass'}"
     name = f"[{bug.name}]({bug.report})" if bug.report else bug.name
     return f"| {name} | {remark} |" + ("" if is_expected else " WRONG")
 

@@ -10,7 +10,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [unit, end_to_end, scenarios, servers, bugs, sabotage, integrations, packages, search, swift_build]
+        part: [unit, end_to_end, scenarios, servers, bugs, surveys, sabotage, integrations, packages, search, swift_build]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:

@@ -56,7 +56,7 @@ def test_the_survey_finds_nothing_without_a_mutant(mutated, scenario):
     assert surveys.missed_bugs(mutated, survey) == ["any failure"]
 
 
-@pytest.mark.bugs
+@pytest.mark.surveys
 @pytest.mark.usefixtures("example_raft")
 @pytest.mark.parametrize("survey", REAL_PROGRAMS, ids=name)
 def test_the_survey_finds_a_bug_of_a_real_program(survey):
