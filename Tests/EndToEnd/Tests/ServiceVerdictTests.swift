@@ -70,7 +70,8 @@ struct ServiceVerdictTests {
   @Test("Every server must recover", .slow)
   func serverStaysDown() throws {
     let result = try Self.run(
-      before: Self.staysDown, "cluster.nodes=2", "faults.0.crash=n2", "expect=[recovers: {within: 2s}]")
+      before: Self.staysDown, "cluster.nodes=2", "faults.0.crash=n2", "expect=[recovers: {within: 2s}]",
+      "settle.within=30s")
     #expect(result.status == 1)
     #expect(result.text.contains("no operation on n2 succeeded"), "\(result.text)")
   }
@@ -79,7 +80,7 @@ struct ServiceVerdictTests {
   func shardStaysDown() throws {
     let result = try Self.run(
       before: Self.staysDown, host: "$(case ${key} in k[01]) echo n1;; *) echo n2;; esac)", "cluster.nodes=2",
-      "faults.0.crash=n2")
+      "faults.0.crash=n2", "settle.within=30s")
     #expect(result.status == 1)
     #expect(result.text.contains(/the key k[23]/), "\(result.text)")
   }

@@ -134,7 +134,7 @@ struct SettleTests {
       Self.cluster(onRestart: onRestart, client: client),
       "workload: {type: register, keys: 2, think: 400ms, stop: 8s}",
       "faults: [{at: 9s, for: 500ms, crash: n1}]")
-    expect(try workspace.run("expect=[linearizable]"), exits: 1, saying: message)
+    expect(try workspace.run("expect=[linearizable]", "settle.within=30s"), exits: 1, saying: message)
   }
 
   /// Redis fails one request in ten once the key `broken` exists, and forgets that key after a second without requests.
@@ -179,7 +179,7 @@ struct SettleTests {
       Self.cluster().replacing("nodes: 1", with: "nodes: 2"),
       "workload: {type: register, clients: 2, think: 400ms}",
       "faults: [{at: 7s, run: {nodes: n2, command: redis-cli acl setuser default -set}}]")
-    expect(try workspace.run(), exits: 1, saying: "no `put` on n2 succeeded")
+    expect(try workspace.run("settle.within=30s"), exits: 1, saying: "no `put` on n2 succeeded")
   }
 
   @Test("Skipping the crash loop check still requires the server to recover")
