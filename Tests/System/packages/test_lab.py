@@ -9,6 +9,7 @@ def test_the_benchmarks_build_and_their_tests_pass():
     # `swift test` would compile all modules again, to allow testable imports.
     options = ["--package-path", "Benchmarks/lab", "--disable-build-manifest-caching", "--build-tests"]
     succeed(LAUNCHER, "--release", "build", *options)
-    output = succeed(ROOT / ".build/release/LabPackageTests.xctest", "--testing-library", "swift-testing")
+    tests = ROOT / ".build/release/LabPackageTests.xctest"
+    output = succeed("env", "NO_COLOR=1", tests, "--testing-library", "swift-testing")
     assert "✔ Test run with" in output
     succeed(LAUNCHER, "lab", "--release", "bench", "--help")
