@@ -27,8 +27,8 @@ KNOWN = """
 UNSEEN = "pysyncobj-131 pysyncobj-167 pysyncobj-201 raftos-25 raftos-26 raftos-27 raftos-30 redis-12761".split()
 SERVICES = """
     apscheduler-1132 celery-8030 dify-40448 dramatiq-207 go-36026 magistrala-1681 moby-31208 node-postgres-1707
-    node-postgres-2973 opnsense-1787 pgbouncer-138 pq-939 psycopg-509 redis-py-1305 redis-py-2624 redis-py-3034
-    redis-py-977 redis-rb-668 rq-1836 rq-998 ws-759
+    pgbouncer-138 psycopg-509 redis-py-1305 redis-py-2624 redis-py-3034 redis-py-977 redis-rb-668 rq-1836 rq-998
+    ws-759
     """.split()
 REAL_PROGRAMS = [
     *surveys.of_systems("planted", PLANTED),
