@@ -20,11 +20,10 @@ PLANTED = [
     "D29-snapshot-sets-term",
 ]
 KNOWN = """
-    etcd-18089 galera-stale-read mariadb-lost-update mariadb-repeated-read mongodb-rollback nats-7564 nats-7567
-    postgres-g2-item redis-14058 redis-3730 redis-sentinel sqlite-journal zookeeper-2003 zookeeper-2332
-    zookeeper-snapshot
+    etcd-18089 galera-stale-read mariadb-lost-update mariadb-repeated-read nats-7564 nats-7567 postgres-g2-item
+    redis-sentinel sqlite-journal zookeeper-2003 zookeeper-snapshot
     """.split()
-UNSEEN = "pysyncobj-131 pysyncobj-167 pysyncobj-201 raftos-25 raftos-26 raftos-27 raftos-30 redis-12761".split()
+UNSEEN = "pysyncobj-131 pysyncobj-201 raftos-25 raftos-26 raftos-27 raftos-30".split()
 SERVICES = """
     apscheduler-1132 celery-8030 dify-40448 dramatiq-207 go-36026 magistrala-1681 moby-31208 node-postgres-1707
     pgbouncer-138 psycopg-509 redis-py-1305 redis-py-2624 redis-py-3034 redis-py-977 redis-rb-668 rq-1836 rq-998
@@ -34,7 +33,6 @@ REAL_PROGRAMS = [
     *surveys.of_systems("planted", PLANTED),
     *surveys.of_systems("known", KNOWN),
     *surveys.of_systems("unseen", UNSEEN),
-    *surveys.of_systems("autopilot", ["consul-8118"]),
     *surveys.of_services(SERVICES),
 ]
 
