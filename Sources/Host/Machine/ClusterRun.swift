@@ -12,6 +12,7 @@ typealias MachineSimulation = Simulation<MachineProgram, MachineChecker>
 final class ClusterRun {
   let hosts: HostSet
   let phases: RunPhases
+  private var history: HistoryCursor = HistoryCursor()
 
   init(_ scenario: Scenario, hosts: HostSet, reader: FinalReader?) {
     self.hosts = hosts
@@ -43,15 +44,13 @@ final class ClusterRun {
 
   /// Adds what the hosts have done at the present instant to the ledger and to their histories.
   private func recordSteps(_ simulation: borrowing MachineSimulation) {
+    while let entry = history.next(in: simulation) { hosts.ledger.add(entry) }
     let steps = hosts.configuration.steps
     guard !steps.isEmpty else { return }
     let (now, ledger) = (simulation.now, hosts.ledger)
     for (index, event) in steps.take() {
       switch event {
-      case .began(let request, let operation): ledger.begin(operation, request, by: index, at: now)
-      case .ended(let request, let outcome): ledger.end(request, with: outcome, at: now)
       case .dialed: ledger.lastDials[index] = now
-      case .crashed: ledger.loseOperations(of: index, at: now)
       case .checkedHealth(let result):
         ledger.add(
           healthCheck: Attempt(healthCheckOf: index, during: (now - result.duration)..<now, failure: result.failure)

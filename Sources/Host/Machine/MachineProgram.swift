@@ -94,8 +94,7 @@ final class MachineSystem: OperatingSystem, BaselineConsumer, @unchecked Sendabl
   func use(_ baselines: Baselines) { driver.phases.baselines = baselines }
 
   func end(process: Int, losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
-    hosts.configuration.steps.add(.crashed, of: process)
-    return machines[process].end(losesPower: losesPower)
+    machines[process].end(losesPower: losesPower)
   }
 
   func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {

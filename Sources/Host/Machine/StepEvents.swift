@@ -6,13 +6,10 @@ import FaultlineRuntime
 /// driver adds the time.
 final class StepEvents {
   enum Event {
-    case began(RequestID, Operation)
-    case ended(RequestID, Outcome)
     /// A client has opened a connection or sent a datagram.
     case dialed
     case checkedHealth(RepeatingCommand.Result)
     case startedServer
-    case crashed
   }
 
   private var events: [(host: Int, event: Event)] = []
@@ -29,15 +26,9 @@ final class StepEvents {
       for result in host.events.health where host.history.hasServed { add(.checkedHealth(result), of: host.index) }
       return
     }
-    if case .request(let request, let operation) = input { add(.began(request, operation), of: host.index) }
     effects.items.forEachBorrowed { effect in
-      switch effect {
-      case .begin(let request, let operation): add(.began(request, operation.value), of: host.index)
-      case .reply(let request, let outcome): add(.ended(request, outcome), of: host.index)
-      case .send(.packet(let message), _, _, _):
-        if [.syn, .datagram].contains(message.packet.kind) { add(.dialed, of: host.index) }
-      default: break
-      }
+      guard case .send(.packet(let message), _, _, _) = effect else { return }
+      if [.syn, .datagram].contains(message.packet.kind) { add(.dialed, of: host.index) }
     }
   }
 }

@@ -1,3 +1,4 @@
+import FaultlineEngine
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
@@ -47,14 +48,23 @@ package final class ServiceLedger {
     count(healthCheck)
   }
 
-  package func begin(_ operation: Operation, _ request: RequestID, by client: Int, at now: Instant) {
-    open[request] = (operation, client, now)
-    log.add(event(.invoke, of: request, operation.arguments, at: now))
+  /// Adds the next entry of the run's history. The checks read the same history, so they see what the driver saw.
+  package func add(_ entry: HistoryCursor.Entry) {
+    switch entry.change {
+    case .invoked(let operation): begin(operation, entry.request, by: entry.client, at: entry.at)
+    case .ended(let outcome): end(entry.request, with: outcome, at: entry.at)
+    }
+  }
+
+  private func begin(_ operation: Operation, _ request: RequestID, by client: Int, at now: Instant) {
+    let invokedAt = open[request]?.invokedAt ?? now
+    open[request] = (operation, client, invokedAt)
+    log.add(event(.invoke, of: request, operation.arguments, at: invokedAt))
     if request.rawValue < RequestID.firstProbe { nextNumber = max(nextNumber, request.rawValue + 1) }
   }
 
-  package func end(_ request: RequestID, with outcome: Outcome, at now: Instant) {
-    guard let (operation, _, invokedAt) = open[request] else { return }
+  private func end(_ request: RequestID, with outcome: Outcome, at now: Instant) {
+    guard let (operation, _, invokedAt) = open[request] else { preconditionFailure("the operation is pending") }
     var event = event(.outcome(outcome.kind), of: request, outcome.results, at: now)
     event.errorClues = outcome.errorClues
     log.add(event)
@@ -62,14 +72,6 @@ package final class ServiceLedger {
     open[request] = nil
     witness?.observe(operation, invokedAt: invokedAt, outcome)
     if request.rawValue >= RequestID.firstProbe { lastProbe = (request, outcome) }
-  }
-
-  /// Ends the pending operations of a client that has crashed.
-  package func loseOperations(of client: Int, at now: Instant) {
-    let outcome = Outcome(.info, because: .init("the client crashed", code: "client-lost"))
-    for number in open.filter({ $0.value.client == client }).keys.map(\.rawValue).sorted() {
-      end(RequestID(number), with: outcome, at: now)
-    }
   }
 
   private func count(_ attempt: Attempt) {

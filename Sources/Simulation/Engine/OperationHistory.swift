@@ -5,7 +5,8 @@ import FaultlineTelemetry
 /// The append-only history of client operations. Generated requests are recomputed from their numbers instead of
 /// being stored.
 @usableFromInline struct OperationHistory<P: Program>: Sendable {
-  @usableFromInline enum EntryKind: UInt8, Sendable { case invoked, completed, lost }
+  /// `replaced` means that a client has chosen another request for a pending operation.
+  @usableFromInline enum EntryKind: UInt8, Sendable { case invoked, replaced, completed, lost }
 
   @usableFromInline var entries = ChunkedArray<
     (number: UInt64, at: Instant, process: Int32, entryKind: EntryKind)
@@ -69,13 +70,13 @@ import FaultlineTelemetry
     var responses = responses.all.makeIterator()
     var lost = 0
     var names: [UInt64: StaticText] = [:]
-    for entry in entries.all {
+    for entry in entries.all where entry.entryKind != .replaced {
       var name = entry.entryKind == .invoked ? nil : names.removeValue(forKey: entry.number)
       var kind = HistoryEvent.Kind.invoke
       var fields: [(name: StaticText, value: Value)]
       var errorClues: [Clue]?
       switch entry.entryKind {
-      case .invoked:
+      case .invoked, .replaced:
         let request = request(entry.number)
         name = request.name
         fields = request.arguments
@@ -126,6 +127,11 @@ import FaultlineTelemetry
       last.reserveCapacity(Self.size)
     }
     last.append(element)
+  }
+
+  subscript(index: Int) -> Element {
+    let (chunk, position) = index.quotientAndRemainder(dividingBy: Self.size)
+    return chunk < full.count ? full[chunk][position] : last[position]
   }
 
   /// All elements copied into one array, which generic code iterates much faster than the chunks.

@@ -138,7 +138,9 @@ extension Simulation {
     let earlier = operations.chosen.updateValue(operation, forKey: number)
     precondition(earlier == nil, "operation numbers must be unique")
     foldEffect(index, 15, number)
-    guard !operations.open.contains(where: { $0.number == number }) else { return }
+    guard !operations.open.contains(where: { $0.number == number }) else {
+      return operations.entries.append((number, now, Int32(index), .replaced))
+    }
     operations.invoke(number, by: index, at: now)
     if telemetry.isOn { telemetry.invoke(number, operation.name, by: index, at: now) }
     if recorder.keepsTrace { recorder.beginOperation(number) }

@@ -215,7 +215,7 @@ package struct AttemptLog: Sendable {
 
   private mutating func begin(_ event: HistoryEvent) -> Attempt {
     var attempt = Attempt(Attempt.Kind(event.name), by: event.process, at: event.at)
-    attempt.position = invocations
+    attempt.position = open[event.operation]?.position ?? invocations
     invocations += 1
     if auxiliaryNames.contains(event.name) { attempt.origin = .auxiliary }
     if event.operation >= RequestID.firstProbe { attempt.origin = .probe }

@@ -37,6 +37,13 @@ struct SettleTests {
     expect(try workspace.run("duration=4s", "settle.within=10s"), exits: 1, saying: "no `put` succeeded")
   }
 
+  @Test("An operation that begins while its client is paused is not counted toward the recovery")
+  func pausedClient() throws {
+    let workspace = try Workspace(
+      Self.cluster(client: "{builtin: redis}"), Self.workload, "faults: [{at: 2s, for: 1s, pause: c1}]")
+    expect(try workspace.run("duration=4s", "settle.watch=1s"), exits: 0)
+  }
+
   @Test("A run waits minutes for a slow recovery, unless the scenario sets a lower limit", .slow)
   func slowRecovery() throws {
     let workspace = try Workspace(Self.cluster(onRestart: "sleep 200"), Self.workload, Self.crash)
