@@ -7,7 +7,7 @@ package struct Attempt: Hashable, Codable, Sendable {
   package enum Origin: Codable, Sendable {
     case workload, healthCheck
     /// An operation of the workload that a healthy system may reject, or that needs no server, such as the release
-    /// of a lock.
+    /// of a lock that the client does not hold.
     case auxiliary
     /// A request that Faultline added to the workload, such as a final read.
     case probe
@@ -188,6 +188,7 @@ package struct AttemptLog: Sendable {
     attempt.outcome = event.wasPendingAtEnd ? nil : outcome
     for field in event.fields {
       if field.name == "server" { attempt.server = attempt.server ?? field.value.text }
+      if field.name == "argument", attempt.name == "release", field.value != .null { attempt.origin = .workload }
       if field.name == "value", attempt.name == "transfer" { attempt.isRefused = field.value == .truth(false) }
       if field.name == "value", attempt.kind.request != nil {
         attempt.status = field.value.integer.map(Int16.init(clamping:))
