@@ -5,6 +5,7 @@ import FaultlineHTML
 import FaultlineHistories
 import FaultlineHistoryChecking
 import FaultlineNode
+import FaultlinePrimitives
 import FaultlineSystem
 import FaultlineText
 import FaultlineWorkloads
@@ -113,10 +114,12 @@ struct CheckCommand: ParsableCommand {
     defer { line.clear() }
     let file = try HistoryFile(path)
     defer { withExtendedLifetime(file) {} }
-    let reader = try HistoryReader(file.bytes, file: name) { position in
+    var reader = try HistoryReader(file.bytes, file: name) { position in
       line.show("\(name): \(position * 100 / file.bytes.count) %")
       file.release(upTo: position)
     }
+    var skipped = HistoryReader.Skipped()
+    reader.didEnd = { skipped = $0 }
     guard var subject = try model.flatMap(HistorySubject.init) ?? HistorySubject(guessedFrom: reader) else {
       throw ValidationError(
         "cannot infer the model of \(name); set --model to \(alternatives(HistorySubject.names))"
@@ -135,7 +138,16 @@ struct CheckCommand: ParsableCommand {
     }
     subject.adjust(total: total, allowsNegativeBalances: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
     let check = HistoryCheck(reader: reader, budget: maxSteps) { line.show("checking \(name): \($0) %") }
-    return try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)
+    let results = try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)
+    line.clear()
+    report(skipped, in: name)
+    return results
+  }
+
+  private func report(_ skipped: HistoryReader.Skipped, in name: String) {
+    let amounts = [(skipped.nemesisEvents, "nemesis event"), (skipped.lines, "other log line")]
+    let parts = amounts.filter { $0.0 > 0 }.map { HumanFormat.count(UInt64($0), $1) }
+    if !quiet, !parts.isEmpty { Terminal.log("\(name): skipped \(parts.joined(separator: " and "))\n") }
   }
 
   private func printResult(_ result: HistoryCheck.Result, for path: String) throws {

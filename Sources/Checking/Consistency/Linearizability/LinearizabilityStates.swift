@@ -230,7 +230,7 @@ struct LinearizabilityStates {
       }
       return sum
     case .map: return identity(.set(datum.members.map { .list([.text($0.key), $0.value]) }))
-    case .number(let digits): digest.fold(bytes: Array(digits.utf8))
+    case .number(let digits): digest.fold(bytes: Array(Value.canonical(digits).utf8))
     case .truth(let truth): digest.fold(1, truth ? 1 : 0)
     case .integer(let integer): digest.fold(2, UInt64(bitPattern: integer))
     }

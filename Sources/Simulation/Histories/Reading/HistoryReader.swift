@@ -3,8 +3,20 @@ import FaultlineNode
 /// Reads the events of a history file one by one. docs/how-to/histories.md describes the formats.
 ///
 /// An event is an EDN or JSON map, or a line of a Jepsen log. Maps appear either at the top level or in a single
-/// outer list. Jepsen nemesis events are skipped.
+/// outer list.
 package struct HistoryReader {
+  /// The parts of a file that are not events of clients.
+  package struct Skipped: Hashable, Sendable {
+    package var nemesisEvents: Int = 0
+    /// The lines of a Jepsen log that have other content.
+    package var lines: Int = 0
+
+    package init() {}
+  }
+
+  /// Called each time that the end of the file is reached.
+  package var didEnd: (Skipped) -> Void = { _ in }
+  private var skipped = Skipped()
   private(set) var scanner: HistoryScanner
   private(set) var order = Pairing.EventOrdering.position
   private var isLog = false
@@ -73,9 +85,10 @@ package struct HistoryReader {
       }
       count += 1
       if count & 0xFFFF == 0 { progress(scanner.position) }
-      // Jepsen's client processes are numeric.
-      guard case .text(let name) = record.process, !scanner.isJSON || name == "nemesis" else { return record }
+      guard case .text("nemesis") = record.process else { return record }
+      skipped.nemesisEvents += 1
     }
+    didEnd(skipped)
     return nil
   }
 
@@ -185,26 +198,35 @@ package struct HistoryReader {
 
   // MARK: Jepsen's log
 
-  /// Parses a log line such as `INFO  jepsen.util - 3 :ok :cas [1 2]`. Returns false if it is not a client event.
+  /// Parses a log line such as `INFO  jepsen.util - 3 :ok :cas [1 2]`. Returns false if it is not an event.
   private mutating func readLine(into record: inout HistoryRecord) throws(HistoryError) -> Bool {
     let whole = scanner.word { $0 != UInt8(ascii: "\n") }
     scanner.position = min(whole.upperBound + 1, scanner.bytes.count)
     var line = HistoryScanner(
       file: scanner.file, bytes: UnsafeBufferPointer(rebasing: scanner.bytes[..<whole.upperBound]))
     line.position = whole.lowerBound
+    var isBlank = true
+    // A process with a name counts only at the start of the message, because the log also has maps with keywords.
+    var mayBeNamed = true
     while !line.isAtEnd {
-      let process = line.plainInteger()
+      let start = line.position
+      var process = line.plainInteger().map(Value.integer)
+      if process == nil, mayBeNamed, line.byte == UInt8(ascii: ":") { process = try? line.value() }
       line.skip { $0 > 0x20 }
+      isBlank = isBlank && line.position == start
+      mayBeNamed = line.position > start && "-:".utf8.contains(line.bytes[line.position - 1])
       line.skip { $0 <= 0x20 }
       guard let process, let kind = line.plainToken().flatMap({ Self.kind(.init(line.bytes[$0])) }) else {
         continue
       }
-      record.process = .integer(process)
+      record.process = process
       record.kind = kind
+      guard process != "nemesis" else { return true }
       record.function = try line.value().description
       record.value = try line.value()
       return true
     }
+    if !isBlank { skipped.lines += 1 }
     return false
   }
 }

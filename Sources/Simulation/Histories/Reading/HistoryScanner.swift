@@ -195,11 +195,7 @@ struct HistoryScanner {
   static func number(_ word: String) -> Value? {
     // EDN marks numbers of arbitrary precision with these letters.
     let digits = word.hasSuffix("N") || word.hasSuffix("M") ? word.dropLast() : word[...]
-    guard digits.utf8.allSatisfy("0123456789+-.eE".utf8.contains), let double = Double(digits) else { return nil }
-    if let integer = Int64(digits) { return .integer(integer) }
-    // Up to 2⁵³, a `Double` represents every whole number exactly.
-    if double.magnitude <= 0x1p53, let integer = Int64(exactly: double) { return .integer(integer) }
-    return .number(word)
+    return DecimalNumber(digits).map { $0.integer.map(Value.integer) ?? .number(String(digits)) }
   }
 }
 
@@ -396,7 +392,8 @@ extension HistoryScanner {
       let key = try value(depth + 1).description
       try beginValue(ofKeyAt: offset, depth)
       let member = try value(depth + 1)
-      if members[key] == nil { members[key] = member }
+      guard let earlier = members.updateValue(member, forKey: key), earlier != member else { continue }
+      throw error("the key '\(key)' appears twice with different values; expected it once", at: offset)
     }
     return members
   }
