@@ -162,6 +162,7 @@ let base: [Target] = [
   target("Base/Configuration", "Primitives"),
   target("Base/Node", "Primitives Telemetry"),
   target("Base/System", "Primitives Configuration Node"),
+  target("Base/DataFiles", "System", [.product(name: "SwiftCSV", package: "SwiftCSV")]),
 ]
 
 let protocols: [Target] = [
@@ -220,7 +221,8 @@ let programs: [Target] = [
   program("RaftKV", "RPC Raft Compression RaftHosting RaftChecking Healing Incidents"),
   program("Gossip", ""),
   program("Replica", "CRDT Replication"),
-  program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Incidents"),
+  program(
+    "Mesh", "DataFiles Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Incidents"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
 ]
 
@@ -268,7 +270,7 @@ let library: [Target] = [
   target("Library/Faultline", "Hosted Artifacts"),
   target("Library/Testing", "Faultline"),
   target("Library/Hunting", "Faultline Triage"),
-  target("Library/Command", "Faultline Strategies Observability Recordings HistoryChecking", [arguments]),
+  target("Library/Command", "Faultline Strategies Observability Recordings HistoryChecking DataFiles", [arguments]),
 ]
 
 let tools: [Target] = [
@@ -377,6 +379,7 @@ let package = Package(
   dependencies: [
     .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
+    .package(url: "https://github.com/swiftcsv/SwiftCSV", from: "0.10.0"),
     // Only for the trait `Certificates`
     .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
     .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.1"),

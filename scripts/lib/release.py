@@ -36,7 +36,7 @@ def copy_notices(directory):
     toolchain = pathlib.Path(
         re.search(r'"runtimeResourcePath": "(.*)"', output("swiftc", "-print-target-info"))[1]
     ).parents[1]
-    sources = {name: next((checkouts / name).glob("LICENSE*")) for name in ["Yams", "swift-argument-parser"]}
+    sources = {name: next((checkouts / name).glob("LICENSE*")) for name in ["Yams", "SwiftCSV", "swift-argument-parser"]}
     sources["swift-and-foundation"] = toolchain / "share/swift/LICENSE.txt"
     # Yams bundles LibYAML, and Foundation bundles ICU, but neither includes the notice.
     packages = {
@@ -45,6 +45,8 @@ def copy_notices(directory):
         "libstdc++": "libstdc++6",
         "libyaml": "libyaml-0-2",
         "icu": "libicu-dev",
+        "libxml2": "libxml2-dev",
+        "liblzma": "liblzma-dev",
     }
     sources.update({name: documents / package / "copyright" for name, package in packages.items()})
     directory.mkdir()

@@ -4,6 +4,8 @@ package struct DataFile: Hashable, Sendable {
   /// The absolute path of the file.
   package let path: String
   package let digest: String
+  /// Warnings about the parts of the file that its reader did not use.
+  package var notes: [String] = []
 
   package init(path: String, digest: String) {
     self.path = path

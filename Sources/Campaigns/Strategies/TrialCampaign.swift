@@ -108,10 +108,7 @@ final class TrialCampaign {
     }
     var status = stat()
     guard lstat(path, &status) == 0 || errno != ENOENT else { return Data() }
-    guard let contents = try? Data(contentsOf: URL(fileURLWithPath: path)), !path.isDirectory else {
-      throw CommandError(.badInput, "\(path): cannot be read; expected a findings file")
-    }
-    return contents
+    return Data(try TextFile(path: path, maxMiB: FindingsFile.maxMiB).bytes)
   }
 
   /// Returns the deadline for one of several scenarios, which share the remaining time equally.

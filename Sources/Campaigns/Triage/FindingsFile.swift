@@ -13,6 +13,7 @@ package enum FindingsFile {
     # The keys after `summary` let Faultline check whether the finding is fixed.
 
     """
+  package static let maxMiB: Int = 64
   private static let maxSummaryLength = 200
   /// Version 2 added `evidence` and `long_watch`.
   static let format: StoredFormat = StoredFormat("findings file", current: 2)

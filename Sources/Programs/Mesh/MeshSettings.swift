@@ -156,6 +156,10 @@ extension MeshSettings: ProgramSettings {
     return .parentBased(.init(root: .byName([.init("ask", .ratio(share))], others: .alwaysOn)))
   }
 
+  package func notes(lasting duration: Nanoseconds) -> [String] {
+    (shapeFile?.notes ?? []) + traffic.flatMap { $0.notes(lasting: duration) }
+  }
+
   /// Rejects a request timeout that is not shorter than the run.
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)

@@ -1,8 +1,8 @@
 import FaultlineConfiguration
+import FaultlineDataFiles
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRouting
-import FaultlineSystem
 
 /// A topology shape with one integer parameter, plus a seed if the shape is random.
 private struct NumberedShape: Sendable {
@@ -46,8 +46,8 @@ extension Format<(shape: Shape, file: DataFile?)> {
     return Format(
       read: { field throws(ScenarioError) in
         guard field.inner("file") != nil else { return (try shape.read(field), nil) }
-        let data = try DataText(FieldReader(field.value, name: field.name, keys: DataFile.keys))
-        return (.listed(try edges(of: Graph(data), nodes, field)), data.file)
+        let graph = try Graph(DataText(FieldReader(field.value, name: field.name, keys: DataFile.keys)))
+        return (.listed(try edges(of: graph, nodes, field)), graph.file)
       },
       write: { $0.file.map { Tree.map($0.written) } ?? shape.write($0.shape) },
       schema: ["anyOf": [shape.schema, DataFile.schema("A GraphML or edge list file.")]])

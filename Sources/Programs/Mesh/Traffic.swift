@@ -1,4 +1,5 @@
 import FaultlineConfiguration
+import FaultlineDataFiles
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineSystem
@@ -45,6 +46,19 @@ package struct TrafficShape: Hashable, Sendable {
 
   private func time(of row: TrafficTrace.Row) -> Nanoseconds {
     Nanoseconds(Int64(min(row.second * 1e12 / Double(speed), Double(Distribution.longest.count))))
+  }
+
+  /// Warnings about the parts of a trace that a run of this duration does not use.
+  func notes(lasting duration: Nanoseconds) -> [String] {
+    guard let trace, let last = trace.rows.last else { return [] }
+    // `for` rounds the speed, so a fitted trace may be slightly too long.
+    guard time(of: last) - duration > duration / 100 else { return trace.file.notes }
+    let name = trace.file.path.pathParts.last ?? ""
+    let (length, share) = (HumanFormat.duration(time(of: last).count), 100 * duration.seconds / time(of: last).seconds)
+    return trace.file.notes + [
+      "\(name): the run uses only the first \(HumanFormat.percent(share)) of the trace, which takes \(length); "
+        + "set `speed` or `for` to replay all of it"
+    ]
   }
 
   /// Returns the rate multiplier at `time`.

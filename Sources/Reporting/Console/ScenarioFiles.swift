@@ -17,7 +17,7 @@ package struct ScenarioFile: Sendable {
 
 extension Scenario {
   package func printWarnings(_ path: String) {
-    Self.warn((cluster.program.processes?.notes ?? []) + [changedVariablesNote].compactMap(\.self), path)
+    Self.warn(cluster.program.settings.notes(lasting: duration) + [changedVariablesNote].compactMap(\.self), path)
   }
 
   private static func warn(_ notes: [String], _ path: String) {

@@ -37,6 +37,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError)
   /// Validates the settings against the run's duration and workload.
   func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field) throws(ScenarioError)
+  /// Warnings about settings and input that a run of this duration ignores, one sentence each.
+  func notes(lasting duration: Nanoseconds) -> [String]
   /// Returns the time interval during which the simulator issues requests directly to nodes, without clients; nil
   /// if the program has no such requests.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>?
@@ -85,8 +87,6 @@ package enum HuntOption: Sendable { case reusedSetup, nameServer, randomThreads 
 package protocol ProcessSettings: OverridableSettings {
   /// The reason why this host cannot run a valid scenario, such as a missing executable; nil if it can.
   var unmetRequirement: String? { get }
-  /// Warnings about scenario settings that the run ignores, one sentence each.
-  var notes: [String] { get }
   /// Warnings about container image settings that the run ignores. Reading this property loads the images.
   var imageNotes: [String] { get }
   var hasHealthChecks: Bool { get }
@@ -123,6 +123,7 @@ extension ProgramSettings {
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {}
+  package func notes(lasting duration: Nanoseconds) -> [String] { [] }
   package func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { nil }
   package func finalReads(of workload: any Workload) -> FinalReads { .ifTimeAllows }
   package func defaultSampler(lasting duration: Nanoseconds) -> Sampler? { nil }

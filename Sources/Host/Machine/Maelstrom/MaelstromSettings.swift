@@ -109,7 +109,6 @@ extension MaelstromSettings: ProcessSettings {
   }
   package func finalReads(of workload: any Workload) -> FinalReads { .afterSettling }
   package var runsCommands: Bool { false }
-  package var notes: [String] { [] }
   package var imageNotes: [String] { [] }
   package var hasHealthChecks: Bool { false }
 

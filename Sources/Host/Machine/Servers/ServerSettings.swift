@@ -237,6 +237,8 @@ extension ServerSettings: ProcessSettings {
     }
   }
 
+  package func notes(lasting duration: Nanoseconds) -> [String] { notes }
+
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {

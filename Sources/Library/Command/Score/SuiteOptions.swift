@@ -1,5 +1,6 @@
 import ArgumentParser
 import FaultlineConfiguration
+import FaultlineDataFiles
 import FaultlineConsole
 import FaultlineSystem
 import Foundation
@@ -82,6 +83,7 @@ struct SuiteOptions: ParsableArguments {
     } catch {
       throw CommandError(.badInput, error.file == location.file ? error.message : "\(error)")
     }
+    for note in graph.file.notes { Terminal.warnOnce(note) }
     let nodes = graph.nodes.count
     guard topologySizes.contains(nodes) else {
       throw CommandError(
