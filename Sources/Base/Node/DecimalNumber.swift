@@ -29,11 +29,18 @@ package struct DecimalNumber: Hashable, Sendable, CustomStringConvertible {
   package var integer: Int64? {
     let maxDigits = 19
     guard exponent >= 0, digits.count + exponent <= maxDigits else { return nil }
-    return Int64(significand + String(repeating: "0", count: exponent))
+    return Int64(description)
   }
 
-  private var significand: String { (isNegative ? "-0" : "0") + String(decoding: digits, as: UTF8.self) }
-
-  /// A spelling that all equal numbers share.
-  package var description: String { "\(significand)e\(exponent)" }
+  /// The number in JSON, in the spelling that all equal numbers share.
+  package var description: String {
+    let maxPadding = 24
+    let (sign, text) = (isNegative ? "-" : "", String(decoding: digits, as: UTF8.self))
+    let wholeDigits = digits.count + exponent
+    guard !digits.isEmpty else { return "0" }
+    guard exponent <= maxPadding, wholeDigits >= -maxPadding else { return "\(sign)\(text)e\(exponent)" }
+    guard exponent < 0 else { return sign + text + String(repeating: "0", count: exponent) }
+    guard wholeDigits > 0 else { return "\(sign)0.\(String(repeating: "0", count: -wholeDigits))\(text)" }
+    return "\(sign)\(text.prefix(wholeDigits)).\(text.dropFirst(wholeDigits))"
+  }
 }

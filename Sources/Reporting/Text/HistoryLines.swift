@@ -40,7 +40,9 @@ package enum HistoryLines {
     case .text(let text): json.value(text)
     case .integer(let integer): json.value(integer)
     case .truth(let truth): json.value(truth)
-    case .number(let digits): json.value(digits)
+    case .number(let digits):
+      guard let number = DecimalNumber(digits) else { return json.value(digits) }
+      json.elements { $0.append(text: number.description) }
     case .list(let elements), .set(let elements): json.array { json in for each in elements { write(&json, each) } }
     case .null: json.null()
     case .map:
