@@ -74,10 +74,7 @@ package struct Secrets: Hashable, Sendable {
   /// Replaces the secret references in a scenario string with their values. The values are escaped so that they are
   /// not mistaken for placeholders.
   package func revealed(in text: String) -> String {
-    guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
-    return values.sorted(by: <).reduce(text) {
-      $0.replacingBytes(of: "${\($1.key)}", with: $1.value.replacingBytes(of: "$", with: "${dollar}"))
-    }
+    text.replacingReferences(after: "${") { values[$0]?.replacingBytes(of: "$", with: "${dollar}") }
   }
 
   /// Replaces secret values in program output with `***`.

@@ -19,6 +19,26 @@ extension String {
     return String(decoding: Array(utf8).replacing(Array(target.utf8), with: Array(replacement.utf8)), as: UTF8.self)
   }
 
+  /// Replaces each `opening` and what follows it up to a `}`, in one pass. `replacement` gets the text between the
+  /// two, and returns nil to leave it.
+  package func replacingReferences(after opening: String, _ replacement: (String) -> String?) -> String {
+    guard containsBytes(of: opening) else { return self }
+    let (bytes, opening) = (Array(utf8), Array(opening.utf8))
+    var result: [UInt8] = []
+    var copied = 0
+    var start: Int?
+    for index in bytes.indices {
+      if bytes[index] == opening[0], bytes[index...].starts(with: opening) { start = index }
+      guard bytes[index] == UInt8(ascii: "}"), let first = start.take(),
+        let new = replacement(String(decoding: bytes[(first + opening.count)..<index], as: UTF8.self))
+      else { continue }
+      result += bytes[copied..<first]
+      result += new.utf8
+      copied = index + 1
+    }
+    return String(decoding: result + bytes[copied...], as: UTF8.self)
+  }
+
   /// Whether the UTF-8 bytes contain `text`. This is many times faster than the generic search.
   package func containsBytes(of text: String) -> Bool {
     withCString { strstr($0, text) != nil || strlen($0) != utf8.count && utf8.firstRange(of: text.utf8) != nil }

@@ -93,16 +93,19 @@ extension ComposeFile {
   private mutating func environment(of service: Service) throws(ScenarioError) -> Tree {
     let field = service.field
     var values: [String: String] = [:]
+    var earlier: [String] = []
+    let ownNames = Set(try field.given("environment")?.pairs().keys.map(\.self) ?? [])
     for file in field.given("env_file")?.elements ?? [] {
       let path = try paths.hostPath(file.given("path") ?? file)
       guard file.given("required")?.isFalse != true || CommandResolver.exists(path) else { continue }
-      values.merge(try variables.references(inFile: path)) { $1 }
-      // A run reads the file again, but without the variables that only an included project has.
-      var main = variables
-      main.scope = scopes.main
-      if scopes.included[service.name] != nil, try main.read(file: path) != variables.read(file: path) {
-        warnings.replace(
-          "the use of an included project's variables in an env file", file, in: service.name, by: "has no effect")
+      let (references, lookups) = try variables.references(inFile: path, after: earlier)
+      values.merge(references) { $1 }
+      earlier.append(path)
+      // A run reads the file again, with only the main project's variables.
+      let isIncluded = lookups.contains { scopes.main.values[$0] != variables.values[$0] }
+      if isIncluded || lookups.contains(where: { ownNames.contains($0) && variables.values[$0] == nil }) {
+        let source = isIncluded ? "an included project's variables" : "the service's `environment`"
+        warnings.replace("the use of \(source) in an env file", file, in: service.name, by: "has no effect")
       }
     }
     for (name, value) in try field.given("environment")?.pairs() ?? [:] {
@@ -205,7 +208,7 @@ extension Field {
 
   /// Parses a map, or a list of `name=value` and `name` entries.
   func pairs() throws(ScenarioError) -> [String: Tree] {
-    if let entries { return Dictionary(entries.map { ($0.key, $0.field.value) }) { $1 } }
+    if let entries { return Dictionary(entries.map { ($0.key, TypedScalar.printed($0.field.value)) }) { $1 } }
     var pairs: [String: Tree] = [:]
     for element in try value.isNull ? [] : list("a map or a list") {
       let text = try element.text("NAME=value")

@@ -11,8 +11,8 @@ struct ComposeVariables {
   /// The variables that one project sees. An included project adds its own.
   struct Scope {
     fileprivate(set) var values = ProcessInfo.processInfo.environment
-    /// The number of the env file that defines each of the added variables.
-    fileprivate var files: [String: Int] = [:]
+    /// The numbers of the env files that define each of the added variables.
+    fileprivate var files: [String: [Int]] = [:]
   }
 
   var scope = Scope()
@@ -22,6 +22,11 @@ struct ComposeVariables {
   var secretFiles: Set<String> = []
   private var dotenv: String?
   private var envFiles: [String] = []
+  /// Services often share their env files.
+  private var parsed: [String: [EnvFile.Entry]] = [:]
+  /// The variables that the env file being read has defined, and the others that it has asked for.
+  private var local: [String: String] = [:]
+  private var lookups: Set<String> = []
   /// The variable references found so far and their values, keyed by the text of the reference.
   private var referenced: [String: (reference: VariableReference, value: String)] = [:]
 
@@ -34,18 +39,16 @@ struct ComposeVariables {
   /// Loads a `.env` file. Variables from the process environment take precedence.
   mutating func add(file: String) throws(ScenarioError) {
     dotenv = file
-    scope.values.merge(try read(file: file)) { own, _ in own }
+    scope.values.merge(try read([file])) { own, _ in own }
   }
 
   /// Loads the env files of an included project. Variables that already have a value keep it.
   mutating func addDefaults(from paths: [String]) throws(ScenarioError) {
     let outer = values
-    for path in paths {
-      let number = number(ofFile: path)
-      for (name, value) in try read(file: path) where outer[name] == nil {
-        scope.values[name] = value
-        scope.files[name] = number
-      }
+    let numbers = paths.map { number(ofFile: $0) }
+    for (name, value) in try read(paths) where outer[name] == nil {
+      scope.values[name] = value
+      scope.files[name] = numbers
     }
   }
 
@@ -64,18 +67,23 @@ struct ComposeVariables {
   }
 
   func revealed(_ text: String) -> String {
-    referenced.values.reduce(text) { $0.replacingBytes(of: $1.reference.marked, with: $1.value) }
+    text.replacingReferences(after: VariableReference.marker) { referenced[$0]?.value }
   }
 
   /// Reads an env file and returns its variables, keyed by name. Each value is replaced with a reference to the
   /// variable, so that secrets are not copied into the scenario.
-  mutating func references(inFile path: String) throws(ScenarioError) -> [String: String] {
-    let number = number(ofFile: path)
+  ///
+  /// - Parameter earlier: the service's other env files, whose variables this one may use.
+  /// - Returns: also the names that the file uses without defining them.
+  mutating func references(inFile path: String, after earlier: [String]) throws(ScenarioError)
+    -> (references: [String: String], lookups: Set<String>)
+  {
+    let inherited = try read(earlier)
+    let values = try read([path], after: inherited)
+    let files = ((lookups.contains { inherited[$0] != nil } ? earlier : []) + [path]).map { number(ofFile: $0) }
     var references: [String: String] = [:]
-    for (name, value) in try read(file: path) {
-      references[name] = conceal(value, as: VariableReference(file: number, name: name))
-    }
-    return references
+    for (name, value) in values { references[name] = conceal(value, as: VariableReference(files: files, name: name)) }
+    return (references, lookups)
   }
 
   /// Resolves an `environment` entry that has no explicit value. The entry is either a variable name or a reference
@@ -85,35 +93,37 @@ struct ComposeVariables {
     let name = String(text.prefix { $0 != "=" })
     guard name == text else { return (name, String(text.dropFirst(name.count + 1))) }
     guard let value = values[name] else { return (name, nil) }
-    return (name, conceal(value, as: VariableReference(file: scope.files[name], name: name)))
+    return (name, conceal(value, as: VariableReference(files: scope.files[name] ?? [], name: name)))
   }
 
   /// Rewrites a command line so that spaces and quotes inside variable values appear literally. A reference to such
   /// a value becomes one reference per word. This is needed because Compose splits a command line into arguments
   /// after it interpolates variables.
   mutating func exposingSeparators(in commandLine: String) -> String {
-    var result = commandLine
-    for (reference, value) in referenced.values where reference.word == nil {
+    commandLine.replacingReferences(after: VariableReference.marker) { text in
+      guard let (reference, value) = referenced[text], reference.word == nil else { return nil }
       let words = VariableReference.words(of: value)
-      guard words != [value[...]] else { continue }
+      guard words != [value[...]] else { return nil }
       var replacement = ""
       var end = value.startIndex
       for (index, word) in words.enumerated() {
         replacement += value[end..<word.startIndex]
         replacement += conceal(
-          String(word), as: VariableReference(file: reference.file, name: reference.name, word: index + 1))
+          String(word), as: VariableReference(files: reference.files, name: reference.name, word: index + 1))
         end = word.endIndex
       }
-      result = result.replacingBytes(of: reference.marked, with: replacement + value[end...])
+      return replacement + value[end...]
     }
-    return result
   }
 
   /// Builds the scenario's `variables` section, which lists the referenced variables and the files that define
   /// them. Returns nil if the scenario uses no variables or secret files.
   func sources(usedIn scenario: Tree) -> Tree? {
-    let text = CanonicalYAML.flow(scenario)
-    let used = referenced.keys.filter { reference in text.withCString { strstr($0, "${\(reference)}") != nil } }
+    var used: Set<String> = []
+    _ = CanonicalYAML.flow(scenario).replacingReferences(after: "${") { text in
+      if referenced[text] != nil { used.insert(text) }
+      return nil
+    }
     guard !used.isEmpty || !secretFiles.isEmpty else { return nil }
     let lists = ["references": used.sorted(), "env_files": envFiles, "secret_files": secretFiles.sorted()]
     var keys = lists.mapValues { Tree($0, at: scenario.location) }
@@ -123,33 +133,34 @@ struct ComposeVariables {
 
   // MARK: Interpolation
 
-  /// Parses `NAME=value` lines. A quoted value can span several lines.
-  mutating func read(file: String) throws(ScenarioError) -> [String: String] {
-    let outer = values
-    defer { scope.values = outer }
+  /// Returns the variables of env files. A value can use the environment, and else what was defined before it.
+  mutating func read(_ paths: [String], after inherited: [String: String] = [:]) throws(ScenarioError)
+    -> [String: String]
+  {
+    (local, lookups) = (inherited, [])
+    defer { local = [:] }
     var found: [String: String] = [:]
-    let text = try SourceText.read(path: file).replacing("\r\n", with: "\n") + "\n"
-    let assignment =
-      /\h*(?:export\h+)?([\w.-]+)\h*(?:[=:]\h*(?:'([^']*)'|"((?:\\.|[^"\\])*)"|([^'"\s].*?|)))?(?:\h+#.*)?\h*\n/
-    var rest = text[...]
-    while !rest.isEmpty {
-      if let comment = rest.prefixMatch(of: /\h*(?:#.*)?\n/) {
-        rest = rest[comment.range.upperBound...]
-        continue
+    for path in paths {
+      if parsed[path] == nil { parsed[path] = try EnvFile(path: path).entries }
+      for entry in parsed[path] ?? [] {
+        let value: String? =
+          switch entry.content {
+          case .inherited: lookUp(entry.name)
+          case .literal(let text): text
+          case .template(let text): text.containsBytes(of: "$") ? try expand(text[...], at: entry.location) : text
+          }
+        guard let value else { continue }
+        found[entry.name] = value
+        local[entry.name] = value
       }
-      let location = FileLocation(file: file, line: 1 + text.utf8[..<rest.startIndex].count { $0 == 10 })
-      guard let (line, key, single, double, plain) = rest.prefixMatch(of: assignment)?.output else {
-        throw ScenarioError(
-          at: location, "found \(quoted(String(rest.prefix { $0 != "\n" }))); expected NAME=value")
-      }
-      rest = rest[line.endIndex...]
-      let name = String(key)
-      found[name] = single.map(String.init) ?? outer[name]
-      let unescaped = double?.replacing(/\\(["\\nt$])/) { ["n": "\n", "t": "\t", "$": "$$"][$0.1] ?? $0.1 }
-      if let text = unescaped ?? plain { found[name] = try expand(text, at: location) }
-      scope.values[name] = outer[name] ?? found[name]
     }
+    lookups = lookups.filter { found[$0] == nil || inherited[$0] != nil || values[$0] != nil }
     return found
+  }
+
+  private mutating func lookUp(_ name: String) -> String? {
+    lookups.insert(name)
+    return values[name] ?? local[name]
   }
 
   /// Interpolates variables in a YAML tree. Extension keys (`x-…`) are skipped: `x-faultline` contains scenario
@@ -192,7 +203,7 @@ struct ComposeVariables {
           open += character == "{" ? 1 : character == "}" ? -1 : 0
           return open == 0
         }
-        guard let end, depth < 16 else { throw Self.malformed("$\(rest)", at: location) }
+        guard let end = end ?? rest.lastIndex(of: "}"), depth < 16 else { throw Self.malformed("$\(rest)", at: location) }
         result += try value(of: rest[..<end].dropFirst(), at: location, conceals: conceals, depth: depth)
         rest = rest[end...].dropFirst()
       } else if case let name = Self.name(in: rest), !name.isEmpty {
@@ -216,7 +227,7 @@ struct ComposeVariables {
   {
     let name = String(Self.name(in: body))
     guard !name.isEmpty else { throw Self.malformed("${\(body)}", at: location) }
-    let value = values[name]
+    let value = lookUp(name)
     let modifier = body.dropFirst(name.count)
     let isMissing = value == nil || modifier.first == ":" && value == ""
     let operation = modifier.trimmingPrefix(":")
@@ -230,7 +241,7 @@ struct ComposeVariables {
     case (nil, _), ("-", _), ("+", _), ("?", _): break
     default: throw Self.malformed("${\(body)}", at: location)
     }
-    return conceals ? conceal(value ?? "", as: VariableReference(file: scope.files[name], name: name)) : value ?? ""
+    return conceals ? conceal(value ?? "", as: VariableReference(files: scope.files[name] ?? [], name: name)) : value ?? ""
   }
 
   private static func name(in text: Substring) -> Substring {

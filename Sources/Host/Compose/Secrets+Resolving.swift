@@ -13,22 +13,24 @@ extension Secrets {
     self.sources = sources
     var variables = ComposeVariables()
     if let path = sources.dotenv, CommandResolver.exists(path) { try variables.add(file: path) }
-    var tables = [variables.values]
-    for path in sources.envFiles { tables.append(try variables.read(file: path)) }
+    var tables: [[Int]: [String: String]] = [[]: variables.values]
     for text in sources.references {
       if let reference = SecretReference(parsing: text) {
-        guard let value = reference.value(in: tables[0]) else {
+        guard let value = reference.value(in: variables.values) else {
           throw field.error(Self.missing(reference.name, in: "the environment"))
         }
         define(text, as: value)
         mask(value)
         continue
       }
-      guard let reference = VariableReference(parsing: text), tables.indices.contains(reference.file ?? 0) else {
-        throw field.error("found \(quoted(text)); expected a reference such as env:TOKEN")
+      guard let reference = VariableReference(parsing: text),
+        reference.files.allSatisfy({ $0 <= sources.envFiles.count })
+      else { throw field.error("found \(quoted(text)); expected a reference such as env:TOKEN") }
+      if tables[reference.files] == nil {
+        tables[reference.files] = try variables.read(reference.files.map { sources.envFiles[$0 - 1] })
       }
-      guard let value = tables[reference.file ?? 0][reference.name] else {
-        let source = reference.file.map { sources.envFiles[$0 - 1] } ?? "the environment"
+      guard let value = tables[reference.files]?[reference.name] else {
+        let source = reference.files.last.map { sources.envFiles[$0 - 1] } ?? "the environment"
         throw field.error(Self.missing(reference.name, in: source))
       }
       var part = value
