@@ -7,32 +7,6 @@ import FaultlineRun
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 
-/// A scenario file and the seed to run it with.
-package struct PlannedRun: Sendable {
-  package let file: ScenarioFile
-  package let seed: UInt64
-
-  package init(file: ScenarioFile, seed: UInt64) {
-    self.file = file
-    self.seed = seed
-  }
-
-  /// Returns the command that reproduces this run.
-  package func replay(with arguments: [String]) -> String {
-    let paths = file.path == ScenarioFiles.withoutServers ? [] : [file.path]
-    return Invocation.command(["run"] + paths + ["--seed", "\(seed)"] + arguments)
-  }
-
-  /// Returns one run per file and seed. `seed` or `seeds` overrides the scenarios' own seeds.
-  package static func all(_ files: [ScenarioFile], seed: UInt64?, seeds: ClosedRange<UInt64>?) -> [PlannedRun] {
-    files.flatMap { file in
-      (seeds ?? (seed ?? file.scenario.seed)...(seed ?? file.scenario.seed)).map {
-        PlannedRun(file: file, seed: $0)
-      }
-    }
-  }
-}
-
 /// The campaign of `run`, which keeps the files of individual runs instead of a store.
 ///
 /// Several runs are made in worker processes. A single run is made in this process, so that it can be followed and
@@ -54,9 +28,8 @@ package struct Runner {
   /// If this many seeds get to no test, the command is taken to be a mistake. A single seed may just be unlucky.
   private static let maxRunsWithoutTests = 10
 
-  /// All runs of one scenario file are adjacent.
-  package private(set) var runs: [PlannedRun]
-  package let runsPerFile: Int
+  package private(set) var runs: RunPlan
+  package var runsPerFile: Int { runs.runsPerFile }
   package var options = RunOptions(directory: nil)
   package var failsFast = false
   /// The arguments that follow the scenario and the seed in the command that reproduces a run.
@@ -79,8 +52,7 @@ package struct Runner {
     self.settings = settings
     self.deadline = deadline
     replayArguments = settings.flatMap { ["--set", $0] }
-    runs = PlannedRun.all(files, seed: seed, seeds: seeds)
-    runsPerFile = runs.count / files.count
+    runs = RunPlan(files, seeds: seeds ?? seed.map { $0...$0 })
     limits = WorkerLimits(count: jobs, timeout: Self.timeout)
   }
 
@@ -113,7 +85,7 @@ package struct Runner {
       if failing != file.scenario.seed {
         note("\(file.path): seed \(file.scenario.seed) no longer fails, but seed \(failing) does.")
       }
-      runs[index] = PlannedRun(file: file, seed: failing)
+      runs.firstSeeds[index] = failing
     }
   }
 

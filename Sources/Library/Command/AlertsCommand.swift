@@ -65,9 +65,9 @@ struct AlertsCommand: AsyncParsableCommand {
     let engine = try RuleEngine(path: rules, shortenedBy: shorten ?? 1) { Interruption.isRequested }
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     for file in files { _ = try evaluation(of: file) }
-    let runs = PlannedRun.all(files, seed: nil, seeds: seeds?.seeds)
+    let runs = RunPlan(files, seeds: seeds?.seeds)
     let store = out.map(RunStore.init)
-    let runsPerFile = runs.count / files.count
+    let runsPerFile = runs.runsPerFile
     try store?.prepare()
     let display = ProgressDisplay(isOn: !quiet, runs: UInt64(runs.count))
     defer { display.clear() }

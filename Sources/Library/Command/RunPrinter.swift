@@ -13,18 +13,18 @@ struct RunPrinter {
   let settings: [String]
   let showsMeasures: Bool
 
-  private var runs: [PlannedRun] { runner.runs }
+  private var runs: RunPlan { runner.runs }
 
   /// Prints the scenario and seeds up front, so that a run that crashes this process can still be reproduced.
   func announce() {
     guard !output.quiet else { return }
-    let seeds = runs.map(\.seed)
+    let seeds = runs.seeds
     guard runs.count > 1 else {
-      return Terminal.log("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(seeds[0])\n")
+      return Terminal.log("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(runs[0].seed)\n")
     }
     let files = runs.count / runner.runsPerFile
     let scenarios = files == 1 ? runs[0].file.scenario.name : HumanFormat.count(UInt64(files), "scenario")
-    let range = seeds.min() == seeds.max() ? "seed \(seeds[0])" : "seeds \(seeds.min()!)..\(seeds.max()!)"
+    let range = seeds.lowerBound == seeds.upperBound ? "seed \(runs[0].seed)" : "seeds \(seeds.lowerBound)..\(seeds.upperBound)"
     Terminal.log(
       "faultline \(Version.current): \(HumanFormat.count(UInt64(runs.count), "run")) of \(scenarios), \(range)\n")
     if runner.options.directory != nil, !runner.options.keepsPasses {
