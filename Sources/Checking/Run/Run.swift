@@ -112,9 +112,9 @@ package struct Run: Sendable {
         let stop = J.run(&simulation, until: end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         if stop == .budget { tape.record(checkpoint) }
-        let lines = Array(simulation.output.lines[passedLines...])
-        passedLines += lines.count
-        if !lines.isEmpty { output?(lines) }
+        let lines = simulation.output.lines(after: exchange(&passedLines, with: simulation.output.count))
+        // The log of an unfinished run cannot drop its middle, so it ends at the limit.
+        if !lines.isEmpty, !simulation.output.isTruncated { output?(lines) }
         if let log {
           let written = lines.map { LogEntry($0, of: simulation.plan.names[$0.process], in: simulation.events) }
           log(simulation.takeLog() + written)

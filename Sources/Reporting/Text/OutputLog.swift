@@ -16,7 +16,7 @@ package enum OutputLog {
 
   /// Parses `output.log`, skipping malformed lines and unknown hosts.
   static func read(_ bytes: [UInt8], processes: [String]) -> ProcessOutput {
-    var output = ProcessOutput()
+    var output = ProcessOutput(maxBytes: .max)
     for line in bytes.split(separator: UInt8(ascii: "\n")) {
       let parts = line.split(separator: UInt8(ascii: " "), maxSplits: 3, omittingEmptySubsequences: false).map {
         String(decoding: $0, as: UTF8.self)
