@@ -44,6 +44,11 @@ extension String {
     withCString { strstr($0, text) != nil || strlen($0) != utf8.count && utf8.firstRange(of: text.utf8) != nil }
   }
 
+  /// Resolves a URL that may be relative (RFC 3986, section 5); nil if it is invalid.
+  package func resolved(againstURL base: String) -> String? {
+    URL(string: self, relativeTo: URL(string: base))?.absoluteString
+  }
+
   package var base64Encoded: String { Data(utf8).base64EncodedString() }
 
   /// Decodes base64 text; nil if it is invalid.

@@ -163,14 +163,23 @@ final class ClientSession {
   func receive<Item>(on connection: Connection, _ parse: (inout BufferedSocket.Input, Bool) throws -> Item?) throws
     -> Item
   {
+    try receive(on: connection) { (socket: inout BufferedSocket) in try socket.take(parse) }
+  }
+
+  func receiveMessage(on connection: Connection) throws -> HTTPMessage {
+    try receive(on: connection) { (socket: inout BufferedSocket) in socket.takeMessage() }
+  }
+
+  private func receive<Item>(on connection: Connection, taking take: (inout BufferedSocket) throws -> Item?) throws -> Item {
     try call { () -> Item? in
       guard var socket = sockets.removeValue(forKey: connection) else {
         preconditionFailure("a closed connection cannot be used")
       }
       defer { sockets[connection] = socket }
       socket.transfer(on: &network.stack)
-      if let item = try socket.take(parse) { return item }
+      if let item = try take(&socket) { return item }
       guard socket.isAtEnd else { return nil }
+      try socket.checkLimit()
       throw ClientError.unknown(socket.error.map(Self.describe) ?? Self.connectionClosed)
     }
   }

@@ -2,6 +2,8 @@ import FaultlineConfiguration
 import FaultlineEngine
 import FaultlinePrimitives
 import FaultlineRuntime
+import FaultlineSockets
+import FaultlineSystem
 import FaultlineWorkloads
 
 /// The result of one scrape of a server's Prometheus metrics endpoint.
@@ -43,9 +45,14 @@ package struct MetricsEndpoint: Hashable, Sendable {
 
 /// Scrapes the server's metrics at a fixed interval once the cluster is ready.
 package final class Scraper: HostTask {
+  /// As many as Prometheus follows.
+  private static let maxRedirects = 10
+
   private let settings: MetricsEndpoint
   private let observations: HostObservations
   private var call: HTTPCall?
+  /// The requests of the present scrape: the first one, and one for each redirect.
+  private var requests: [HTTPRequest] = []
   private var startedAt = Instant.zero
   package private(set) var deadline = Instant.zero
 
@@ -54,8 +61,14 @@ package final class Scraper: HostTask {
     self.observations = observations
   }
 
-  package func advance(on host: HostContext) -> Bool {
-    if let response = call?.poll(on: host) { finish(samples(in: response, on: host), on: host) }
+  package func advance(on host: HostContext) throws -> Bool {
+    while let response = try call?.poll(on: host) {
+      if let next = redirect(in: response, on: host) {
+        send(next, on: host)
+      } else {
+        finish(samples(in: response, on: host), on: host)
+      }
+    }
     guard host.lifecycle.isReady else {
       deadline = .never
       return true
@@ -71,10 +84,28 @@ package final class Scraper: HostTask {
 
   private func begin(on host: HostContext) {
     startedAt = host.clock
-    guard let address = host.network.stack.listener(on: settings.port) else { return finish([], on: host) }
+    requests = []
     var request = HTTPRequest()
     (request.host, request.port, request.path) = (host.name, settings.port, settings.path)
+    send(request, on: host)
+  }
+
+  private func send(_ request: HTTPRequest, on host: HostContext) {
+    requests.append(request)
+    let address = request.host == host.name ? host.network.stack.listener(on: request.port) : nil
+    guard address != nil || request.host != host.name else { return finish([], on: host) }
     call = HTTPCall(request, headers: ["Accept: text/plain;version=0.0.4"], to: address, until: deadline, on: host)
+  }
+
+  /// Returns the request that a response asks for; nil if it is no redirect to a host of the cluster.
+  private func redirect(in response: Result<[UInt8], HTTPCall.Failure>, on host: HostContext) -> HTTPRequest? {
+    guard case .failure(let failure) = response, requests.count <= Self.maxRedirects,
+      var next = failure.location.flatMap({ requests.last?.redirected(to: $0) })
+    else { return nil }
+    let byAddress = host.cluster.names.indices.first { host.cluster.ip(of: $0) == SocketAddress.parseIP(next.host) }
+    next.host = byAddress.map { host.cluster.names[$0] } ?? next.host
+    if ["localhost", "127.0.0.1", "0.0.0.0"].contains(next.host) { next.host = host.name }
+    return host.cluster.names.contains(next.host) ? next : nil
   }
 
   private func finish(_ samples: [Scrape.Sample], on host: HostContext) {
@@ -108,6 +139,12 @@ package final class Scraper: HostTask {
       samples.append(sample)
     }
     return samples + [Scrape.Sample(name: "up", value: 1)]
+  }
+}
+
+extension HTTPRequest {
+  fileprivate func redirected(to location: String) -> HTTPRequest? {
+    location.resolved(againstURL: "http://\(host):\(port)\(path)").flatMap { HTTPRequest(line: "GET \($0)") }
   }
 }
 

@@ -35,7 +35,7 @@ package final class TraceReceiver: HostTask {
 
   private func respond(to exchange: HTTPExchange, on host: HostContext) {
     let request = exchange.request
-    let isJSON = request.headers["content-type"]?.hasPrefix("application/json") ?? false
+    let isJSON = request.token("content-type").hasPrefix("application/json")
     var status = HTTPExchange.Status.ok
     if request.start.hasPrefix("POST /v1/traces") {
       // Normalize both encodings to the same JSON, dropping unknown fields.

@@ -75,14 +75,12 @@ struct EtcdClient: Store, InProcessClient {
   }
 
   private func receiveReply() throws -> Value {
-    // A parser that throws consumes nothing, and the next request would get this response again.
-    let reply = try session.receive(on: connection) { (input, isComplete) -> Value? in
-      guard let response = HTTPMessage.parse(&input, isComplete: isComplete) else { return nil }
-      guard response.status == 200 || response.body.first == UInt8(ascii: "{") else {
-        throw ClientError.unknown(.init(quoting: errorSummary(response.start)))
-      }
-      return try Self.parse(response.text)
+    let response = try session.receiveMessage(on: connection)
+    guard response.status == 200 || response.body.first == UInt8(ascii: "{") else {
+      throw ClientError.unknown(.init(quoting: errorSummary(response.start)))
     }
+    // A pending operation runs again, and parsing is most of its work.
+    let reply = try session.call { try Self.parse(response.text) }
     guard let error = reply["message"] ?? reply["error"] ?? reply["code"] else { return reply }
     // A streaming method wraps its error in an object.
     let reason = FailureReason(quoting: errorSummary((error["message"] ?? error).description))

@@ -70,7 +70,7 @@ struct HTTPClient: InProcessClient {
       let (status, response) = try exchange(request, with: address)
       let text = response.text[...].trimmingWhitespace
       guard Self.redirects.contains(status), redirects < Self.maxRedirects,
-        let location = response.headers["location"],
+        case let location = response.token("location"),
         let target = HTTPRequest(
           line: "GET \(location.replacing("https://", with: "http://", maxReplacements: 1))"),
         // Any other path is a page of its own, such as one for errors.
@@ -117,9 +117,9 @@ struct HTTPClient: InProcessClient {
     let open = try connection(to: address)
     try session.send(
       HTTPMessage.bytes("\(request.method) \(request.path) HTTP/1.1", lines, body: request.body), on: open)
-    let response = try session.receive(on: open) { input, isComplete in
-      request.method == "HEAD" ? HTTPMessage.parseHead(&input) : HTTPMessage.parse(&input, isComplete: isComplete)
-    }
+    let response =
+      try request.method == "HEAD"
+      ? session.receive(on: open) { input, _ in HTTPMessage.parseHead(&input) } : session.receiveMessage(on: open)
     if response.endsConnection {
       connections[address] = nil
       try session.close(open)

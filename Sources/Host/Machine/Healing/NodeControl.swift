@@ -65,7 +65,7 @@ final class NodeOrder: HostTask {
     case .http:
       if isNew { deadline = host.clock + Self.requestTimeout }
       call = call ?? HTTPCall(action.request, values, until: deadline, on: host)
-      guard let result = call?.poll(on: host) else { return nil }
+      guard let result = try call?.poll(on: host) else { return nil }
       if case .failure(let failure) = result { return .failed(failure.reason) } else { return .done }
     case .wait:
       if isNew { deadline = host.clock + action.time }

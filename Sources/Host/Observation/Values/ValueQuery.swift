@@ -44,7 +44,7 @@ package final class ValueQuery {
       let sources = remaining.filter { $0.source.request == next.request && $0.source.command == next.command }
       if let request = next.request {
         call = call ?? HTTPCall(request, ["node": host.cluster.names[node]], until: end, on: host)
-        guard let response = call?.poll(on: host) else { return nil }
+        guard let response = try call?.poll(on: host) else { return nil }
         take(response, for: sources)
       } else if let text = next.command {
         precondition(node == host.index, "a command must run on the node whose value it prints")

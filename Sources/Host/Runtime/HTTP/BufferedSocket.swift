@@ -1,3 +1,4 @@
+import FaultlineProcesses
 import FaultlineSockets
 
 /// A TCP socket of the simulator itself on the simulated network, with buffers for both directions.
@@ -10,6 +11,7 @@ package struct BufferedSocket {
   package let number: Int
   private var unsent: [UInt8] = []
   private var received: Input = []
+  private var parser = HTTPParser()
   /// Whether the socket will receive no more bytes.
   package private(set) var isAtEnd = false
   /// Whether the peer has closed the connection after sending all of its data.
@@ -21,6 +23,14 @@ package struct BufferedSocket {
 
   var hasUnsentBytes: Bool { !unsent.isEmpty }
   package var hasInput: Bool { !received.isEmpty }
+
+  private var isOverfull: Bool { received.count + parser.bufferedBytes > Self.maxBytes }
+
+  /// Throws if the socket has stopped receiving because a message is too large, which is not the peer's fault.
+  package func checkLimit() throws(ProcessFailure) {
+    guard isOverfull else { return }
+    throw ProcessFailure(limit: "the size of a message", "received more than \(Self.maxBytes >> 20) MiB in one message")
+  }
 
   /// Queues bytes for the next `transfer`.
   package mutating func write(_ bytes: some Sequence<UInt8>) { unsent += bytes }
@@ -35,7 +45,7 @@ package struct BufferedSocket {
         let count = try buffer.withUnsafeMutableBytes { try stack.receive(number, into: $0).count }
         received += buffer[..<count]
         isComplete = count == 0 && self.error == nil
-        isAtEnd = count == 0 || received.count > Self.maxBytes
+        isAtEnd = count == 0 || isOverfull
       } catch {
         guard error as? SocketError != .wouldBlock else { break }
         isAtEnd = true
@@ -58,8 +68,14 @@ package struct BufferedSocket {
   package mutating func take<Item>(_ parse: (inout Input, Bool) throws -> Item?) rethrows -> Item? {
     var rest = received
     guard hasInput, let item = try parse(&rest, isComplete) else { return nil }
-    received = Array(rest)[...]
+    received = rest.isEmpty ? [] : rest
     return item
+  }
+
+  /// Returns the next HTTP message, if all of it has been received.
+  package mutating func takeMessage() -> HTTPMessage? {
+    defer { if received.isEmpty { received = [] } }
+    return parser.parse(&received, isComplete: isComplete)
   }
 }
 

@@ -20,6 +20,8 @@ package final class HTTPCall {
     package let reason: String
     /// The status of an unsuccessful response; nil if there was none.
     package var status: Int?
+    /// The URL to which the response redirects.
+    package fileprivate(set) var location: String?
 
     package init(reason: String, status: Int? = nil) {
       self.reason = reason
@@ -61,14 +63,16 @@ package final class HTTPCall {
   }
 
   /// Returns the body of a successful response or the reason for the failure; nil while the call is in progress.
-  package func poll(on host: HostContext) -> Result<[UInt8], Failure>? {
+  package func poll(on host: HostContext) throws -> Result<[UInt8], Failure>? {
     guard result == nil else { return result }
     if let response = connection?.exchange(on: &host.network.stack) {
       let status = response.status ?? 0
       let excerpt = String(decoding: response.body.prefix(Self.maxQuotedBytes).filter { $0 >= 32 }, as: UTF8.self)
-      let rejection = Failure(reason: "\(target) responded with \(status) \(excerpt)", status: status)
+      var rejection = Failure(reason: "\(target) responded with \(status) \(excerpt)", status: status)
+      if status / 100 == 3 { rejection.location = response.headers["location"] }
       result = status / 100 == 2 ? .success(response.body) : .failure(rejection)
     } else if connection?.isAtEnd ?? true {
+      try connection?.checkLimit()
       result = .failure(Failure(reason: "\(target) refused or closed the connection"))
     } else if deadline <= host.clock {
       result = .failure(Failure(reason: "\(target) did not respond in time"))

@@ -9,7 +9,7 @@ package struct HTTPMessage {
 
   /// The start line, such as `HTTP/1.1 200 OK` or `POST /v1/traces HTTP/1.1`.
   package let start: String
-  /// The lowercase header values, keyed by lowercase name.
+  /// The header values, keyed by lowercase name.
   package let headers: [String: String]
   package var body: [UInt8] = []
 
@@ -20,13 +20,16 @@ package struct HTTPMessage {
     return Self.validStatuses.contains(code) ? code : nil
   }
 
+  /// Returns the value of a header in which case does not matter, in lowercase; empty if it is absent.
+  package func token(_ name: String) -> String { headers[name]?.lowercased() ?? "" }
+
   package var text: String { String(decoding: body, as: UTF8.self) }
   /// Whether the message is an interim response, which precedes the final one.
-  private var isInterim: Bool { status.map { $0 / 100 == 1 } ?? false }
-  private var isChunked: Bool { headers["transfer-encoding"] == "chunked" }
+  var isInterim: Bool { status.map { $0 / 100 == 1 } ?? false }
+  var isChunked: Bool { token("transfer-encoding") == "chunked" }
 
   /// The length of a body that is not chunked; nil if the body ends when the connection closes (section 6.3).
-  private var bodyLength: Int? {
+  var bodyLength: Int? {
     if isInterim || status.map(Self.statusesWithoutBody.contains) == true { return 0 }
     if let length = headers["content-length"].flatMap({ UInt32($0) }) { return Int(length) }
     return start.hasPrefix("HTTP/") ? nil : 0
@@ -34,7 +37,7 @@ package struct HTTPMessage {
 
   /// Whether the sender of this response closes the connection after it (section 9.3).
   package var endsConnection: Bool {
-    let options = headers["connection"] ?? ""
+    let options = token("connection")
     if options.contains("close") || !isChunked && bodyLength == nil { return true }
     return start.hasPrefix("HTTP/1.0") && !options.contains("keep-alive") && headers["keep-alive"] == nil
   }
@@ -45,24 +48,6 @@ package struct HTTPMessage {
 
   // MARK: Parsing
   // These functions remove an item from the input. They return nil if the item is incomplete.
-
-  package static func parse(_ input: inout BufferedSocket.Input, isComplete: Bool) -> HTTPMessage? {
-    var head = parseHead(&input)
-    while head?.isInterim == true { head = parseHead(&input) }
-    guard var message = head else { return nil }
-    if message.isChunked {
-      while true {
-        guard let chunk = parseChunk(&input) else { return nil }
-        if chunk.isEmpty { break }
-        message.body += chunk
-      }
-    } else {
-      guard let length = message.bodyLength ?? (isComplete ? input.count : nil), let body = input.takeBytes(length)
-      else { return nil }
-      message.body = Array(body)
-    }
-    return message
-  }
 
   /// Parses the start line and the headers.
   package static func parseHead(_ input: inout BufferedSocket.Input) -> HTTPMessage? {
@@ -85,9 +70,8 @@ package struct HTTPMessage {
     var fields: [String: String] = [:]
     while let line = input.takeLine() {
       if line.isEmpty { return fields }
-      let lowercase = line.lowercased()
-      guard let colon = lowercase.utf8.firstIndex(of: UInt8(ascii: ":")) else { continue }
-      fields[String(lowercase[..<colon])] = lowercase[colon...].dropFirst().trimmingWhitespace
+      guard let colon = line.utf8.firstIndex(of: UInt8(ascii: ":")) else { continue }
+      fields[line[..<colon].lowercased()] = line[line.utf8.index(after: colon)...].trimmingWhitespace
     }
     return nil
   }
@@ -101,8 +85,8 @@ extension BufferedSocket {
   /// Sends and receives without blocking, and returns the next complete HTTP message, with its body decompressed.
   package mutating func exchange(on stack: inout NetworkStack) -> HTTPMessage? {
     transfer(on: &stack)
-    guard var message = take(HTTPMessage.parse) else { return nil }
-    if message.headers["content-encoding"] == "gzip" {
+    guard var message = takeMessage() else { return nil }
+    if message.token("content-encoding") == "gzip" {
       message.body = Gzip.decompressed(message.body) ?? message.body
     }
     return message

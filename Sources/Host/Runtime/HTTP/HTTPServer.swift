@@ -82,6 +82,7 @@ package final class HTTPServer {
     for index in clients.indices.reversed() {
       serve(&clients[index], on: host, handle)
       let client = clients[index]
+      try client.connection.checkLimit()
       let isDone = client.connection.isAtEnd || client.isLastRequest && !client.connection.hasUnsentBytes
       if isDone, client.unanswered == nil { host.network.stack.close(clients.remove(at: index).connection.number) }
     }
@@ -98,7 +99,7 @@ package final class HTTPServer {
       guard let request = client.connection.exchange(on: &host.network.stack) else { return }
       let exchange = HTTPExchange(request)
       client.unanswered = exchange
-      client.isLastRequest = request.headers["connection"] == "close" || request.start.hasSuffix("HTTP/1.0")
+      client.isLastRequest = request.token("connection") == "close" || request.start.hasSuffix("HTTP/1.0")
       handle(exchange)
     }
   }

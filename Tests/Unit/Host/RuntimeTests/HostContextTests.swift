@@ -37,7 +37,7 @@ struct HostContextTests {
     let call = HTTPCall(try #require(HTTPRequest(line: line)), until: .zero + .seconds(1), on: hosts[0])
     while true {
       try server.poll(on: hosts[1], handle)
-      switch call.poll(on: hosts[0]) {
+      switch try call.poll(on: hosts[0]) {
       case .success(let body): return String(decoding: body, as: UTF8.self)
       case .failure(let failure): return failure.reason
       case nil: break
