@@ -11,12 +11,23 @@ package enum SeriesCSV {
     let seconds: Double
 
     init?(_ line: Substring) {
-      guard let end = line.utf8.firstRange(of: "\"} ".utf8) else { return nil }
-      let words = line[end.upperBound...].utf8.split(separator: UInt8(ascii: " "), maxSplits: 2).map(Substring.init)
+      guard let end = Self.endOfLabels(in: line.utf8) else { return nil }
+      let words = line[end...].utf8.split(separator: UInt8(ascii: " "), maxSplits: 2).map(Substring.init)
       guard words.count >= 2, Double(words[0]) != nil, let time = Double(words[1]) else { return nil }
-      series = line[..<end.upperBound]
+      series = line[..<end]
       value = words[0]
       seconds = ((time - Double(Instant.zero.unixNanoseconds) / 1e9) * 1e6).rounded() / 1e6
+    }
+
+    /// Returns the position after the first closing brace that is not in a label's value.
+    private static func endOfLabels(in line: Substring.UTF8View) -> String.Index? {
+      var (isInValue, isEscaped) = (false, false)
+      let brace = line.firstIndex { byte in
+        if !isEscaped, byte == UInt8(ascii: "\"") { isInValue.toggle() }
+        isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
+        return !isInValue && byte == UInt8(ascii: "}")
+      }
+      return brace.map(line.index(after:))
     }
   }
 
@@ -36,7 +47,10 @@ package enum SeriesCSV {
     guard lines.last == "# EOF" else { throw .bad(path: path, "is truncated; expected '# EOF' at the end") }
     let bySeries = samples.grouped(by: \.series)
     let labels = bySeries.map { series in
-      series.key.matches(of: /(\w+)="((?:[^"\\]|\\.)*)"/).map { (name: String($0.1), value: String($0.2)) }
+      series.key.matches(of: /(\w+)="((?:[^"\\]|\\.)*)"/.matchingSemantics(.unicodeScalar)).map { label in
+        let value = label.2.contains("\\") ? label.2.replacing(/\\(.)/) { $0.1 == "n" ? "\n" : $0.1 } : label.2
+        return (name: String(label.1), value: String(value))
+      }
     }
     let names = labels.joined().map(\.name).distinct
     var bytes = ResultSet.line(["seconds", "metric", "value"] + names)
