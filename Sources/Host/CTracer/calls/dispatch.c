@@ -39,7 +39,7 @@ static const call_entry calls[] = {
 };
 
 const call_entry *find_call(long number) {
-  static const call_entry unknown = {NULL, "xxxxxx", UNKNOWN, NULL, ENOSYS};
+  static const call_entry unknown = {NULL, "xxxxxx", OPTIONAL, NULL, ENOSYS};
   return (size_t)number < COUNT(calls) && calls[number].name ? &calls[number] : &unknown;
 }
 

@@ -59,7 +59,6 @@ typedef struct {
 typedef struct {
   const char *name, *signature;
   enum {
-    UNKNOWN,
     HARMLESS,
     EMULATED,
     EMULATED_IF_ISOLATED,

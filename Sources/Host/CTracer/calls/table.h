@@ -1,4 +1,4 @@
-// All system calls of Linux 6.1 on x86-64, sorted by number. The including file must define these macros:
+// The system calls of Linux on x86-64, sorted by number. The including file must define these macros:
 //
 //   HARMLESS   The kernel executes the call, which cannot block and reveals nothing about the host.
 //   EMULATED   The handler of the same name runs. `conditions` in dispatch.c exempts some argument values.
@@ -105,3 +105,10 @@ OPTIONAL(process_madvise, ENOSYS) EMULATED(epoll_pwait2, "fxdxxl") REJECTED(moun
 REJECTED(quotactl_fd, ENOSYS) OPTIONAL(landlock_create_ruleset, ENOSYS) OPTIONAL(landlock_add_rule, ENOSYS)
 OPTIONAL(landlock_restrict_self, ENOSYS) OPTIONAL(memfd_secret, ENOSYS) OPTIONAL(process_mrelease, ENOSYS)
 REJECTED(futex_waitv, ENOSYS) OPTIONAL(set_mempolicy_home_node, ENOSYS)
+// The machine reports Linux 6.1, so a program must do without these, and without all later ones.
+OPTIONAL(cachestat, ENOSYS) OPTIONAL(fchmodat2, ENOSYS) OPTIONAL(map_shadow_stack, ENOSYS) OPTIONAL(futex_wake, ENOSYS)
+OPTIONAL(futex_wait, ENOSYS) OPTIONAL(futex_requeue, ENOSYS) OPTIONAL(statmount, ENOSYS) OPTIONAL(listmount, ENOSYS)
+OPTIONAL(lsm_get_self_attr, ENOSYS) OPTIONAL(lsm_set_self_attr, ENOSYS) OPTIONAL(lsm_list_modules, ENOSYS)
+OPTIONAL(mseal, ENOSYS) OPTIONAL(setxattrat, ENOSYS) OPTIONAL(getxattrat, ENOSYS) OPTIONAL(listxattrat, ENOSYS)
+OPTIONAL(removexattrat, ENOSYS) OPTIONAL(open_tree_attr, ENOSYS) OPTIONAL(file_getattr, ENOSYS)
+OPTIONAL(file_setattr, ENOSYS)

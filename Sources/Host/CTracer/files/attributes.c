@@ -40,9 +40,10 @@ static int64_t change_attributes(thread *self, file_name file) {
 }
 
 static int64_t change_owner(thread *self, file_name file) {
-  // The kernel rejects any other user with EINVAL, because the machine's user namespace maps only one.
+  // The kernel rejects any other user: with EPERM if the machine's user namespace maps it, as it does root if the
+  // tracer is root, and otherwise with EINVAL.
   int64_t result = change_attributes(self, file);
-  return result != -EINVAL ? result : self->machine->is_container ? 0 : -EPERM;
+  return result != -EINVAL && result != -EPERM ? result : self->machine->is_container ? 0 : -EPERM;
 }
 
 /// Sets the access and modification times of a file to `times`, or to the current time if `times` is NULL.

@@ -165,7 +165,8 @@ package struct ImageCache {
   /// Copies the image into an OCI layout. Returns its original configuration, because the OCI format drops Docker's
   /// health check.
   private func fetch() throws -> String {
-    var address = kind == .layout ? "oci:\(source)" : "docker://\(source)"
+    // skopeo rejects a tag beside a digest. For Docker, the digest decides.
+    var address = kind == .layout ? "oci:\(source)" : "docker://\(source.replacing(/:[\w.-]+@/, with: "@"))"
     if case .engine(let engine) = kind {
       try engine.save(source, to: "\(work)/saved")
       address = "docker-archive:\(work)/saved"
@@ -183,13 +184,12 @@ package struct ImageCache {
       }
       address = (names.contains("manifest.json") ? "docker-archive:" : "oci-archive:") + source
     }
-    // skopeo labels every Docker-format layer as compressed, so the layers must actually be compressed.
-    let compression = kind == .layout ? "--dest-oci-accept-uncompressed-layers" : "--dest-compress-level=1"
     // Docker does not require TLS on loopback either.
     let isLoopback = source.hasPrefix("localhost:") || source.hasPrefix("127.0.0.1:")
+    // skopeo labels every Docker-format layer as gzip, and umoci cannot read zstd, so all layers become gzip.
     _ = try tool(
       "skopeo", "--insecure-policy=\(!CommandResolver.exists("/etc/containers/policy.json"))", "--tmpdir", work,
-      "copy", "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", compression, address,
+      "copy", "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", "--dest-compress-format=gzip", "--dest-compress-level=1", address,
       "oci:\(work)/layout:image")
     // Append a newline, because only complete output lines are read.
     return try tool(
