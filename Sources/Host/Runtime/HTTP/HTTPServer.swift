@@ -75,12 +75,12 @@ package final class HTTPServer {
   package var deadline: Instant { listener == nil ? .zero : .never }
 
   /// Passes each new request to `handle`, and sends the responses that are ready.
-  package func poll(on host: HostContext, _ handle: (HTTPExchange) -> Void) throws {
+  package func poll(on host: HostContext, _ handle: (HTTPExchange) throws -> Void) throws {
     let socket = try listener ?? host.network.stack.openListener(at: address)
     listener = socket
     while let (new, _) = try? host.network.stack.accept(socket) { clients.append(Client(connection: .init(new))) }
     for index in clients.indices.reversed() {
-      serve(&clients[index], on: host, handle)
+      try serve(&clients[index], on: host, handle)
       let client = clients[index]
       try client.connection.checkLimit()
       let isDone = client.connection.isAtEnd || client.isLastRequest && !client.connection.hasUnsentBytes
@@ -88,7 +88,7 @@ package final class HTTPServer {
     }
   }
 
-  private func serve(_ client: inout Client, on host: HostContext, _ handle: (HTTPExchange) -> Void) {
+  private func serve(_ client: inout Client, on host: HostContext, _ handle: (HTTPExchange) throws -> Void) rethrows {
     while true {
       if let exchange = client.unanswered {
         guard let (status, type, body) = exchange.response else { return }
@@ -100,7 +100,7 @@ package final class HTTPServer {
       let exchange = HTTPExchange(request)
       client.unanswered = exchange
       client.isLastRequest = request.token("connection") == "close" || request.start.hasSuffix("HTTP/1.0")
-      handle(exchange)
+      try handle(exchange)
     }
   }
 

@@ -8,7 +8,12 @@ struct Toxic: Equatable {
     case slowClose = "slow_close"
     case resetPeer = "reset_peer"
     case limitData = "limit_data"
+    case packetLoss = "packet_loss"
 
+    /// The attributes that are probabilities.
+    var probabilities: [String] { self == .packetLoss ? ["loss_rate", "correlation"] : [] }
+
+    /// The attributes that are integers.
     var attributes: [String] {
       switch self {
       case .latency: ["latency", "jitter"]
@@ -17,7 +22,7 @@ struct Toxic: Equatable {
       case .slicer: ["average_size", "size_variation", "delay"]
       case .slowClose: ["delay"]
       case .limitData: ["bytes"]
-      case .noop: []
+      case .noop, .packetLoss: []
       }
     }
   }
@@ -33,15 +38,18 @@ struct Toxic: Equatable {
   /// The probability that the toxic applies to a connection.
   var toxicity = 1.0
   var attributes: [String: Int64] = [:]
+  var probabilities: [String: Double] = [:]
 
   subscript(attribute: String) -> Int64 { min(max(attributes[attribute] ?? 0, 0), Self.maxAttribute) }
 
   var json: Value {
-    .map([
+    func number(_ value: Double) -> Value { Int64(exactly: value).map(Value.integer) ?? .number("\(value)") }
+    let all =
+      kind.attributes.map { ($0, Value.integer(attributes[$0] ?? 0)) }
+      + kind.probabilities.map { ($0, number(probabilities[$0] ?? 0)) }
+    return .map([
       "name": .text(name), "type": .text(kind.rawValue), "stream": .text(stream.rawValue),
-      "toxicity": Int64(exactly: toxicity).map(Value.integer) ?? .number("\(toxicity)"),
-      "attributes": .map(
-        Dictionary(uniqueKeysWithValues: kind.attributes.map { ($0, .integer(attributes[$0] ?? 0)) })),
+      "toxicity": number(toxicity), "attributes": .map(Dictionary(uniqueKeysWithValues: all)),
     ])
   }
 }
@@ -67,6 +75,7 @@ struct ToxicStage {
   /// Whether the stage has ended the stream, and the connection is to be reset.
   private(set) var resets = false
   private var isApplied = false
+  private var hasDroppedLast = false
   private var passedBytes: Int64 = 0
   private var randomState: UInt64
 
@@ -77,9 +86,8 @@ struct ToxicStage {
   }
 
   mutating func update(to toxic: Toxic) {
-    let resolution: Int64 = 1_000_000
     self.toxic = toxic
-    isApplied = Double(random(below: resolution)) < toxic.toxicity * Double(resolution)
+    isApplied = happens(withProbability: toxic.toxicity)
     due = nil
   }
 
@@ -134,6 +142,10 @@ struct ToxicStage {
       passedBytes += size
       queue = []
       return [chunk, end]
+    case .packetLoss where !chunk.isEnd:
+      let (rate, correlation) = (toxic.probabilities["loss_rate"] ?? 0, toxic.probabilities["correlation"] ?? 0)
+      hasDroppedLast = happens(withProbability: rate + (hasDroppedLast ? max(0, correlation) : 0))
+      if hasDroppedLast { return [] }
     case .latency: chunk.readAt = now
     case .bandwidth where toxic["rate"] > 0: size = toxic["rate"] * Self.bandwidthIntervalMS
     case .slicer: size = max(1, toxic["average_size"] + variation(toxic["size_variation"]))
@@ -153,6 +165,11 @@ struct ToxicStage {
     let hasExpired = due ?? .never <= now
     if toxic["timeout"] > 0, due == nil || !dropped.isEmpty { due = now + .milliseconds(toxic["timeout"]) }
     return hasExpired || dropped.contains(where: \.isEnd) ? [Chunk(bytes: [], readAt: now)] : []
+  }
+
+  private mutating func happens(withProbability probability: Double) -> Bool {
+    let resolution: Int64 = 1_000_000
+    return Double(random(below: resolution)) < probability * Double(resolution)
   }
 
   private mutating func variation(_ bound: Int64) -> Int64 { bound == 0 ? 0 : random(below: 2 * bound) - bound }

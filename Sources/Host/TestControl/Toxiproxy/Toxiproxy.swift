@@ -18,6 +18,8 @@ package final class Toxiproxy: HostTask {
   package struct Failure: Error {
     package let status: HTTPExchange.Status
     package let message: String
+    /// The missing feature, if the original might accept the request.
+    var limit: String?
 
     package init(_ status: HTTPExchange.Status, _ message: String) {
       self.status = status
@@ -28,7 +30,7 @@ package final class Toxiproxy: HostTask {
   private typealias Response = (status: HTTPExchange.Status, body: Value?)
 
   /// The release whose behavior is implemented.
-  private static let version = "2.12.0"
+  private static let version = "2.13.0"
 
   private let servers: [HTTPServer]
   private let changes: ProxyChanges
@@ -63,7 +65,7 @@ package final class Toxiproxy: HostTask {
       }
     }
     if changes.areOver, changes.hosts.remove(host.index) != nil { heal(on: host) }
-    for server in servers { try server.poll(on: host) { handle($0, on: host) } }
+    for server in servers { try server.poll(on: host) { try handle($0, on: host) } }
     for proxy in proxies { try proxy.advance(on: host, guarding: &privatePorts) }
     return true
   }
@@ -73,7 +75,7 @@ package final class Toxiproxy: HostTask {
     for proxy in proxies { proxy.stop(on: host) }
   }
 
-  private func handle(_ exchange: HTTPExchange, on host: HostContext) {
+  private func handle(_ exchange: HTTPExchange, on host: HostContext) throws(ProcessFailure) {
     do {
       let (status, body) = try route(exchange, on: host)
       if let body { exchange.respond(status, json: body) } else { exchange.respond(status) }
@@ -82,6 +84,7 @@ package final class Toxiproxy: HostTask {
       let words = ["Toxiproxy:", exchange.method, "/" + exchange.path.joined(separator: "/"), exchange.json?.json]
       host.log.note(words.compactMap(\.self).joined(separator: " "))
     } catch {
+      if let limit = error.limit { throw ProcessFailure(limit: limit, "asked Toxiproxy for \(error.message)") }
       exchange.respond(
         error.status, json: .map(["error": .text(error.message), "status": .integer(error.status.code)]))
     }
@@ -227,6 +230,10 @@ private struct Fields {
     return result
   }
 
+  func number(_ name: String) throws(Toxiproxy.Failure) -> Double? {
+    try get(name, "a number") { Double($0.json).flatMap { $0.isFinite ? $0 : nil } }
+  }
+
   /// Returns a string that is not empty.
   func text(_ name: String) throws(Toxiproxy.Failure) -> String? {
     try get(name, "a string", \.text).flatMap { $0.isEmpty ? nil : $0 }
@@ -255,20 +262,22 @@ extension Toxic {
       throw .init(.badRequest, "stream was invalid, can be either upstream or downstream")
     }
     guard let kind = Kind(rawValue: type) else {
-      throw .init(
-        .badRequest,
-        "invalid toxic type: found \(quoted(type)); expected \(alternatives(Kind.allCases.map(\.rawValue)))")
+      guard !type.isEmpty else { throw .init(.badRequest, "invalid toxic type") }
+      var failure = Toxiproxy.Failure(
+        .badRequest, "the toxic \(quoted(type)); expected \(alternatives(Kind.allCases.map(\.rawValue)))")
+      failure.limit = "the types of toxics"
+      throw failure
     }
     self.init(name: try fields.text("name") ?? "\(type)_\(stream)", kind: kind, stream: stream)
     try update(fields)
   }
 
   fileprivate mutating func update(_ fields: Fields) throws(Toxiproxy.Failure) {
-    toxicity =
-      try fields.get("toxicity", "a number") { Double($0.json).flatMap { $0.isFinite ? $0 : nil } } ?? toxicity
+    toxicity = try fields.number("toxicity") ?? toxicity
     guard let given = try fields.get("attributes", "an object", { try? Fields($0) }) else { return }
     for name in kind.attributes {
       attributes[name] = try given.get(name, "an integer", \.integer) ?? attributes[name]
     }
+    for name in kind.probabilities { probabilities[name] = try given.number(name) ?? probabilities[name] }
   }
 }
