@@ -34,7 +34,8 @@ package struct Slurm {
   /// Blocks until the merged results have replaced the stored ones, or Ctrl-C has canceled the jobs.
   func run(_ options: CampaignOptions) throws -> Executor.Stop {
     let directory = URL(fileURLWithPath: options.directory).path
-    let jobs = Jobs(directory: "\(directory)/slurm", options: sbatch)
+    let jobs = SlurmJobs(directory: "\(directory)/slurm", options: sbatch)
+    defer { jobs.cancelUnfinished() }
     // Slurm opens the log files itself, so check for symlinks first.
     try ConfinedPath(directory).rejectSymlinksRecursively()
     let parts = (1...shards).map { Self.directory(ofShard: $0, in: directory) }
@@ -55,7 +56,7 @@ package struct Slurm {
       let array = try jobs.submit("array", taskScript(jobs), ["--array=\(Self.ranges(left))"])
       let merge = try jobs.submit(
         "merge", mergeScript(parts, into: directory, jobs), ["--dependency=afterany:\(array)"])
-      let hasEnded = jobs.wait(for: [array, merge]) {
+      let hasEnded = try jobs.wait {
         line.show(
           "\(HumanFormat.count(UInt64(parts.compactMap(ResultSet.count).reduce(0, +)), "stored run")) in job \(array)"
         )
@@ -84,7 +85,7 @@ package struct Slurm {
     rmdir(path)
   }
 
-  private func taskScript(_ jobs: Jobs) -> String {
+  private func taskScript(_ jobs: SlurmJobs) -> String {
     """
     #!/bin/sh
     export FAULTLINE_COMMAND=\(Invocation.shell([Invocation.program]))
@@ -95,7 +96,7 @@ package struct Slurm {
   }
 
   /// Returns a script that merges the shards if all are complete. It works even after the submitting command exits.
-  private func mergeScript(_ parts: [String], into directory: String, _ jobs: Jobs) -> String {
+  private func mergeScript(_ parts: [String], into directory: String, _ jobs: SlurmJobs) -> String {
     """
     #!/bin/sh
     cd \(Invocation.shell([jobs.directory])) && rm -f merge.end || exit 74
@@ -114,86 +115,5 @@ package struct Slurm {
     for number in numbers { set.insert(contentsOf: number..<number + 1) }
     return set.ranges.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound - 1)" }.joined(
       separator: ",")
-  }
-}
-
-/// Submits and monitors jobs through the Slurm command-line tools.
-private struct Jobs {
-  private static let liveStates = [
-    "PENDING", "RUNNING", "COMPLETING", "CONFIGURING", "SUSPENDED", "REQUEUED", "RESIZING", "STOPPED",
-  ]
-
-  /// The absolute path of the directory for scripts and logs.
-  let directory: String
-  let options: [String]
-
-  private func script(_ name: String) -> OutputFile { OutputFile("\(directory)/\(name).sh", .job) }
-
-  /// The logs and exit codes, which Slurm and the scripts write.
-  private func results(shards: Int) -> [String] {
-    ((1...shards).map(String.init) + ["merge"]).flatMap { ["\(directory)/\($0).log", "\(directory)/\($0).end"] }
-  }
-
-  /// Throws if the jobs would replace a file. Results beside Faultline's own script are from an earlier attempt.
-  func claimFiles(shards: Int) throws {
-    for name in ["array", "merge"] { try script(name).claim() }
-    guard try script("array").occupant() == .nothing else { return }
-    for path in results(shards: shards) { try OutputFile(path, .job).claim() }
-  }
-
-  func removeFiles(shards: Int) throws {
-    for path in results(shards: shards) { unlink(path) }
-    for name in ["array", "merge"] { try script(name).remove() }
-    rmdir(directory)
-  }
-
-  /// Submits a script and returns the job ID. A job named `array` gets one log file per task.
-  func submit(_ name: String, _ script: String, _ extraArguments: [String]) throws -> String {
-    let file = self.script(name)
-    try file.write(script.utf8, createsDirectory: true)
-    let own = [
-      "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1",
-      "--output=\(directory)/\(name == "array" ? "%a" : name).log",
-      "--chdir=\(FileManager.default.currentDirectoryPath)",
-    ]
-    // The output is `ID` or `ID;CLUSTER`.
-    return String(
-      try Self.tool("sbatch", own + options + extraArguments + [file.path]).prefix { $0 != ";" && !$0.isNewline })
-  }
-
-  /// Waits until the jobs have left the queue. After Ctrl-C, cancels them and returns false.
-  func wait(for jobs: [String], tick: () -> Void) -> Bool {
-    while jobs.contains(where: isInQueue), !Interruption.isRequested {
-      tick()
-      for _ in 0..<20 where !Interruption.isRequested { usleep(100_000) }
-    }
-    if Interruption.isRequested { _ = try? Self.tool("scancel", jobs) }
-    // Files that another node wrote may appear with a short delay.
-    usleep(200_000)
-    return !Interruption.isRequested
-  }
-
-  /// Returns the exit code that a script has recorded, or an empty string if it has not ended.
-  func exitCode(of name: String) -> String {
-    String(decoding: ConfinedPath("\(directory)/\(name).end").contents()?.dropLast() ?? Data(), as: UTF8.self)
-  }
-
-  private func isInQueue(_ job: String) -> Bool {
-    // Slurm forgets a job some minutes after its end, and `squeue` then fails.
-    let output = try? Self.tool("squeue", ["--noheader", "--jobs=\(job)", "--states=all", "--format=%T"])
-    return output?.split(whereSeparator: \.isWhitespace).contains { Self.liveStates.contains(String($0)) } ?? false
-  }
-
-  /// Runs a Slurm command and returns its standard output.
-  private static func tool(_ name: String, _ arguments: [String]) throws -> String {
-    let tool = try ChildProcess(["/usr/bin/env", name] + arguments, errors: .kept)
-    let text = tool.rest()
-    switch tool.wait().status {
-    case 0: return text
-    case 127: throw CommandError(.missingTool, "\(name) was not found; add Slurm's commands to the PATH")
-    default:
-      throw CommandError(
-        .internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")
-    }
   }
 }
