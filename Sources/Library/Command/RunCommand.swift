@@ -103,8 +103,8 @@ package struct RunCommand: AsyncParsableCommand {
   }
 
   /// The settings of the environment, of the test command and of `--set`, in the order in which they apply.
-  private func allSettings(with suite: SuiteCommand?) throws -> [String] {
-    try OTelEnvironment().settings() + (suite?.settings ?? []) + settings.texts
+  private func allSettings(with suite: SuiteCommand?) -> [String] {
+    OTelEnvironment(warn: Terminal.warnOnce).settings() + (suite?.settings ?? []) + settings.texts
   }
 
   package mutating func run() async throws {
@@ -113,8 +113,8 @@ package struct RunCommand: AsyncParsableCommand {
     command.export(isQuiet: campaign.output.quiet)
     let suite = try tests.isEmpty ? nil : SuiteCommand(command, isAlone: isAlone)
     guard !campaign.needsStore else { return try runWithStore(suite, command) }
-    let applied = try allSettings(with: suite)
-    settings.texts = try OTelEnvironment().settings() + settings.texts
+    let applied = allSettings(with: suite)
+    settings.texts = OTelEnvironment(warn: Terminal.warnOnce).settings() + settings.texts
     let files = try ScenarioFiles.read(paths, settings: applied)
     for file in files { try suite?.checkSymlinks(for: file.scenario) }
     var runner = Runner(
@@ -152,7 +152,7 @@ package struct RunCommand: AsyncParsableCommand {
 
   /// Runs the seeds as a sweep without a grid, whose results can be resumed and merged.
   private func runWithStore(_ suite: SuiteCommand?, _ command: ConcealedCommand) throws {
-    let texts = try allSettings(with: suite)
+    let texts = allSettings(with: suite)
     let grid = try SweepGrid.read(
       paths, settings: texts, seeds: seeds?.seeds ?? seed.map { $0...$0 }, ignoresSweep: true)
     for scenario in grid.pointsWithProcesses.joined() { try suite?.checkSymlinks(for: scenario) }

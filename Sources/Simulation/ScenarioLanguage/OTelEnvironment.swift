@@ -2,35 +2,29 @@ import FaultlineConfiguration
 import FaultlineTelemetry
 import Foundation
 
-/// Reads the OpenTelemetry environment variables, treating empty ones as unset. The specification allows ignoring
-/// unknown values, but they are errors here so that a run never silently records the wrong telemetry.
+/// Reads the OpenTelemetry environment variables, treating empty ones as unset. As the specification asks, a value
+/// that cannot be used is ignored with a warning. It is often meant for the user's own application.
 package struct OTelEnvironment {
-  /// An environment variable has an invalid value.
-  package struct InvalidVariable: Error, CustomStringConvertible {
-    package let description: String
-  }
-
   private let variables: [String: String]
+  private let warn: (String) -> Void
 
-  package init(_ variables: [String: String] = ProcessInfo.processInfo.environment) {
+  package init(_ variables: [String: String] = ProcessInfo.processInfo.environment, warn: @escaping (String) -> Void) {
     self.variables = variables.mapValues { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.value.isEmpty }
+    self.warn = warn
   }
 
   /// Returns the sampler and propagator settings as `--set` values.
-  package func settings() throws -> [String] {
-    try [sampler().map { "telemetry.sampler=\($0)" }, propagation().map { "telemetry.propagation=\($0)" }]
+  package func settings() -> [String] {
+    [sampler().map { "telemetry.sampler=\($0)" }, propagation().map { "telemetry.propagation=\($0)" }]
       .compactMap(\.self)
   }
 
-  package func headers() throws -> Headers {
-    try (variables["OTEL_EXPORTER_OTLP_HEADERS"] ?? "").split(separator: ",").map { member in
-      guard let header = member.removingPercentEncoding.flatMap(Self.header) else {
-        // Omit the value from the error, because it may be a secret.
-        throw InvalidVariable(
-          description:
-            "OTEL_EXPORTER_OTLP_HEADERS: a header is malformed; expected name=value,name=value")
-      }
-      return header
+  package func headers() -> Headers {
+    (variables["OTEL_EXPORTER_OTLP_HEADERS"] ?? "").split(separator: ",").enumerated().compactMap { index, member in
+      if let header = member.removingPercentEncoding.flatMap(Self.header) { return header }
+      // Omit the value from the warning, because it may be a secret.
+      warn("OTEL_EXPORTER_OTLP_HEADERS: ignored header \(index + 1); expected name=value,name=value")
+      return nil
     }
   }
 
@@ -41,37 +35,39 @@ package struct OTelEnvironment {
     }
   }
 
-  private func sampler() throws -> String? {
+  private func sampler() -> String? {
     guard let name = variables["OTEL_TRACES_SAMPLER"]?.lowercased() else {
-      guard variables["OTEL_TRACES_SAMPLER_ARG"] != nil else { return nil }
-      throw mismatch(
-        "OTEL_TRACES_SAMPLER_ARG", "OTEL_TRACES_SAMPLER to be set too, for example to parentbased_traceidratio")
+      guard let argument = variables["OTEL_TRACES_SAMPLER_ARG"] else { return nil }
+      ignore(argument, of: "OTEL_TRACES_SAMPLER_ARG", "OTEL_TRACES_SAMPLER to be set too")
+      return nil
     }
     let roots = ["always_on", "always_off", "traceidratio"]
     var root = String(name.trimmingPrefix("parentbased_"))
     guard roots.contains(root) else {
-      throw mismatch("OTEL_TRACES_SAMPLER", alternatives(roots + roots.map { "parentbased_" + $0 }))
+      ignore(name, of: "OTEL_TRACES_SAMPLER", alternatives(roots + roots.map { "parentbased_" + $0 }))
+      return nil
     }
     if root == "traceidratio" {
-      guard let ratio = Double(variables["OTEL_TRACES_SAMPLER_ARG"] ?? "1"), (0...1).contains(ratio) else {
-        throw mismatch("OTEL_TRACES_SAMPLER_ARG", "a number from 0 to 1")
-      }
-      root = "{ratio: \(Units.decimalText(UInt64((ratio * 1e8).rounded()), scale: 6))%}"
+      let argument = variables["OTEL_TRACES_SAMPLER_ARG"] ?? "1"
+      let ratio = Double(argument).flatMap { (0...1).contains($0) ? $0 : nil }
+      if ratio == nil { ignore(argument, of: "OTEL_TRACES_SAMPLER_ARG", "a number from 0 to 1") }
+      root = "{ratio: \(Units.decimalText(UInt64(((ratio ?? 1) * 1e8).rounded()), scale: 6))%}"
     }
     return name.hasPrefix("parentbased_") ? "{parent_based: {root: \(root)}}" : root
   }
 
-  private func propagation() throws -> String? {
-    guard let text = variables["OTEL_PROPAGATORS"] else { return nil }
-    let names = text.lowercased().components(separatedBy: ",").map { $0.trimmingCharacters(in: .whitespaces) }
+  private func propagation() -> String? {
+    let text = variables["OTEL_PROPAGATORS"] ?? ""
     let known = Propagator.allCases.map(\.rawValue) + ["none"]
-    guard names.allSatisfy({ known.contains($0) }) else {
-      throw mismatch("OTEL_PROPAGATORS", "a list of \(alternatives(known))")
+    var names: [String] = []
+    for name in text.lowercased().split(separator: ",").map({ $0.trimmingCharacters(in: .whitespaces) })
+    where !names.contains(name) {
+      if known.contains(name) { names.append(name) } else { ignore(name, of: "OTEL_PROPAGATORS", alternatives(known)) }
     }
-    return CanonicalYAML.list(names)
+    return names.isEmpty ? nil : CanonicalYAML.list(names)
   }
 
-  private func mismatch(_ name: String, _ expected: String) -> InvalidVariable {
-    InvalidVariable(description: "\(name): found \(quoted(variables[name] ?? "")); expected \(expected)")
+  private func ignore(_ value: String, of name: String, _ expected: String) {
+    warn("\(name): ignored \(quoted(value)); expected \(expected)")
   }
 }

@@ -11,11 +11,11 @@ struct NodeExporter {
   private let task: Task<Void, Never>
 
   /// Starts exporting, or returns nil if no OTLP receiver is configured.
-  init?(_ node: LiveNode) throws {
+  init?(_ node: LiveNode) {
     guard let endpoint = node.config.otlp else { return nil }
     var exporter = OTLPExporter(endpoint: endpoint) { false }
     node.config.otlpProtocol.configure(&exporter)
-    exporter.headers = try OTelEnvironment().headers()
+    exporter.headers = OTelEnvironment { log("setting_ignored", ["reason": $0]) }.headers()
     exporter.timeout = .seconds(2)
     exporter.retryTimeout = .seconds(1)
     task = Task { [exporter] in

@@ -111,7 +111,7 @@ package final class LiveNode: Sendable {
   ///
   /// - Throws: if an address is in use, or the disk fails.
   package func run(until shouldStop: @escaping @Sendable () -> Bool) async throws {
-    let exporter = try NodeExporter(self)
+    let exporter = NodeExporter(self)
     log(
       "starting",
       ["name": config.name, "grpc": config.addresses.grpc, "http": config.addresses.http, "restarts": restarts])

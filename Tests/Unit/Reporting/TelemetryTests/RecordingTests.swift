@@ -52,22 +52,24 @@ struct RecordingTests {
     ])
   func bad(telemetry: String) { #expect(throws: ScenarioError.self) { try scenario(telemetry) } }
 
-  @Test("OpenTelemetry's variables become settings, and unknown values are errors")
+  @Test("OpenTelemetry's variables become settings, and an unknown value spoils nothing else")
   func environment() throws {
     let variables = [
       "OTEL_TRACES_SAMPLER": "ParentBased_TraceIdRatio", "OTEL_TRACES_SAMPLER_ARG": "1e-3",
       "OTEL_PROPAGATORS": "b3, baggage",
     ]
-    #expect(
-      try OTelEnvironment(variables).settings() == [
-        "telemetry.sampler={parent_based: {root: {ratio: 0.1%}}}", "telemetry.propagation=[b3, baggage]",
-      ])
-    #expect(try OTelEnvironment(variables.mapValues { _ in "" }).settings().isEmpty)
-    for name in variables.keys {
-      #expect(throws: OTelEnvironment.InvalidVariable.self) {
-        try OTelEnvironment(variables.merging([name: "nan"]) { $1 }).settings()
-      }
+    var warnings: [String] = []
+    func read(_ changes: [String: String]) -> OTelEnvironment {
+      OTelEnvironment(variables.merging(changes) { $1 }) { warnings.append($0) }
     }
+    let all = ["telemetry.sampler={parent_based: {root: {ratio: 0.1%}}}", "telemetry.propagation=[b3, baggage]"]
+    #expect(read([:]).settings() == all)
+    #expect(read(variables.mapValues { _ in "" }).settings().isEmpty && warnings.isEmpty)
+    #expect(read(["OTEL_PROPAGATORS": "b3,xray,baggage,b3"]).settings() == all)
+    #expect(read(["OTEL_TRACES_SAMPLER": "parentbased_jaeger_remote"]).settings() == [all[1]])
+    #expect(read(["OTEL_TRACES_SAMPLER_ARG": "nan"]).settings()[0].contains("100%"))
+    #expect(read(["OTEL_EXPORTER_OTLP_HEADERS": "a=1,secret,b=2"]).headers().map(\.name) == ["a", "b"])
+    #expect(warnings.count == 4 && warnings[0].contains("'xray'") && !warnings[3].contains("secret"))
   }
 
   // MARK: Spans
