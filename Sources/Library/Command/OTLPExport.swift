@@ -122,13 +122,11 @@ struct OTLPExport: ParsableArguments, Sendable {
       line.clear()
       if !isQuiet || accepted < total { Terminal.log(status + "\n") }
     }
-    for file in files {
-      try file.forEachBatch(size: batch, shift: shift) { batch in
-        let receipt = try exporter.send(batch.bytes, signal) { if !isQuiet { warn($0) } }
-        accepted += max(0, batch.items - receipt.rejected)
-        warn(receipt.message)
-        line.show(status)
-      }
+    try OTLPFile.forEachBatch(of: files, size: batch, shift: shift) { batch in
+      let receipt = try exporter.send(batch.bytes, signal) { if !isQuiet { warn($0) } }
+      accepted += max(0, batch.items - receipt.rejected)
+      warn(receipt.message)
+      line.show(status)
     }
     return accepted == total
   }

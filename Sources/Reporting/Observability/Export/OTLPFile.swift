@@ -44,6 +44,7 @@ package struct OTLPFile {
       let times = Self.times(in: line)
       guard line.starts(with: signal.opening), line.suffix(2).elementsEqual(Self.closing),
         (try? JSONDecoder().decode(Object.self, from: Data(line))) != nil,
+        signal == .traces || MetricPoints.Line(line.dropFirst(signal.opening.count).dropLast(2)) != nil,
         times.allSatisfy({ (1...1 << 62).contains($0.value) })
       else {
         throw CommandError(
@@ -55,34 +56,48 @@ package struct OTLPFile {
     }
   }
 
-  /// Groups whole lines into batches and calls `send` for each.
+  /// Groups the items of files with one signal into batches, and calls `send` for each.
   ///
   /// - Parameters:
-  ///   - size: the maximum number of items per batch. A single line that exceeds it is not split.
+  ///   - size: the maximum number of items per batch. A single line of spans that exceeds it is not split.
   ///   - shift: the offset in nanoseconds to add to every timestamp.
-  package func forEachBatch(size: Int, shift: Int64, _ send: (Batch) throws -> Void) rethrows {
-    var rest = lines[...]
+  package static func forEachBatch(of files: [OTLPFile], size: Int, shift: Int64, _ send: (Batch) throws -> Void) rethrows {
+    guard let signal = files.first?.signal else { return }
+    func sendResources(_ resources: [ArraySlice<UInt8>], items: Int) throws {
+      let bytes = signal.opening + resources.joined(separator: ",".utf8) + closing
+      try send(Batch(bytes: shift == 0 ? bytes : shifted(bytes[...], by: shift), items: items))
+    }
+
+    var rest = files.flatMap(\.lines)[...]
+    guard signal == .traces else {
+      return try MetricPoints(rest.map(\.bytes)).forEachBatch(size: size, sendResources)
+    }
     while !rest.isEmpty {
-      var batch = Batch(bytes: signal.opening, items: 0)
-      while let (line, items) = rest.first, batch.items == 0 || batch.items + items <= size {
-        var copied = line.startIndex
-        for (range, value) in Self.times(in: line) {
-          batch.bytes += line[copied..<range.lowerBound]
-          batch.bytes += "\(value + shift)".utf8
-          copied = range.upperBound
-        }
-        batch.bytes += line[copied...] + [UInt8(ascii: ",")]
-        batch.items += items
-        rest.removeFirst()
+      var items = 0
+      let lines = rest.prefix { line in
+        guard items == 0 || items + line.items <= size else { return false }
+        items += line.items
+        return true
       }
-      batch.bytes.replaceSubrange((batch.bytes.count - 1)..., with: Self.closing)
-      try send(batch)
+      try sendResources(lines.map(\.bytes), items: items)
+      rest.removeFirst(lines.count)
     }
   }
 
+  private static func shifted(_ json: ArraySlice<UInt8>, by shift: Int64) -> [UInt8] {
+    var result: [UInt8] = []
+    var copied = json.startIndex
+    for (range, value) in times(in: json) {
+      result += json[copied..<range.lowerBound]
+      result += "\(value + shift)".utf8
+      copied = range.upperBound
+    }
+    return result + json[copied...]
+  }
+
   /// Returns the byte range and value of each timestamp in a line. A non-numeric timestamp yields 0.
-  private static func times(in line: ArraySlice<UInt8>) -> [(range: Range<Int>, value: Int64)] {
-    ends(of: #"UnixNano":""#, in: line).map { start in
+  static func times(in line: ArraySlice<UInt8>, after key: String = #"UnixNano":""#) -> [(range: Range<Int>, value: Int64)] {
+    ends(of: key, in: line).map { start in
       let digits = line[start...].prefix { $0 != UInt8(ascii: "\"") }
       return (digits.indices, Int64(String(decoding: digits, as: UTF8.self)) ?? 0)
     }
@@ -90,13 +105,17 @@ package struct OTLPFile {
 
   /// Returns the offset after each occurrence of `key`. String values cannot match, because their quotation marks
   /// are escaped.
-  private static func ends(of key: String, in line: ArraySlice<UInt8>) -> [Int] {
-    let key = Array(key.utf8)
-    let first = key[0]
-    let second = key[1]
-    return line.indices.dropLast().filter {
-      line[$0] == first && line[$0 + 1] == second && line[$0...].starts(with: key)
+  static func ends(of key: String, in line: ArraySlice<UInt8>) -> [Int] {
+    // `strstr` is many times faster than a search in Swift, and JSON has no NUL bytes.
+    (line + [0]).withUnsafeBytes { buffer in
+      guard let start = buffer.baseAddress?.assumingMemoryBound(to: CChar.self) else { return [] }
+      var ends: [Int] = []
+      var rest = start
+      while let found = strstr(rest, key) {
+        rest = UnsafePointer(found) + key.utf8.count
+        ends.append(line.startIndex + (rest - start))
+      }
+      return ends
     }
-    .map { $0 + key.count }
   }
 }
