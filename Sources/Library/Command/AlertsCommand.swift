@@ -23,7 +23,7 @@ struct AlertsCommand: AsyncParsableCommand {
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, markdown, json }
 
-  @Argument(help: "A Prometheus rule file.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "A Prometheus rule file, or a Kubernetes PrometheusRule.", completion: .file(extensions: ["yaml", "yml"]))
   var rules: String
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
@@ -80,7 +80,7 @@ struct AlertsCommand: AsyncParsableCommand {
     }
     guard stop == .complete else { throw ExitStatus.interrupted }
     display.clear()
-    let report = AlertReport(scenarios, engine.rules)
+    let report = AlertReport(scenarios, engine.rules, engine: engine.name)
     if format == .json {
       try Terminal.write(JSONText.document(report, .indented))
     } else {

@@ -44,6 +44,7 @@ package struct AlertReport: Encodable {
     var isEvaluated: Bool { not_judged == nil || incidents > 0 || !false_in.isEmpty }
   }
 
+  private let engine: String
   private let runs: Int
   private let faults_without_effect: Int
   private var faults: [Fault] = []
@@ -52,7 +53,8 @@ package struct AlertReport: Encodable {
   /// True if every alert could be evaluated.
   package var isConclusive: Bool { alerts.allSatisfy { $0.not_judged == nil } }
 
-  package init(_ scenarios: [(name: String, runs: [RunAlerts])], _ rules: RuleSet) {
+  package init(_ scenarios: [(name: String, runs: [RunAlerts])], _ rules: RuleSet, engine: String) {
+    self.engine = engine
     let all = scenarios.flatMap(\.runs)
     runs = all.count
     faults_without_effect = all.reduce(0) { $0 + $1.ineffectiveFaults }
@@ -188,7 +190,7 @@ package struct AlertReport: Encodable {
     if faults_without_effect > 0 {
       lines.append("Not counted: \(HumanFormat.count(UInt64(faults_without_effect), "fault")) with no effect.")
     }
-    return (lines + ["Parentheses show 95 % confidence intervals.\n"]).joined(separator: "\n")
+    return (lines + ["Evaluated by \(engine). Parentheses show 95 % confidence intervals.\n"]).joined(separator: "\n")
   }
 
   private static func share(_ share: Estimate) -> String {

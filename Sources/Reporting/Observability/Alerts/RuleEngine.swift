@@ -20,6 +20,8 @@ package struct RuleEngine: Sendable {
   }
 
   package let rules: RuleSet
+  /// The name and version of the engine. Its major versions differ in which samples a range includes.
+  package let name: String
   private let promtool: ExternalTool
   private let selectors: [RuleExpression.Selector]
 
@@ -31,11 +33,15 @@ package struct RuleEngine: Sendable {
     promtool = try ExternalTool(
       "promtool", installHint: "install Prometheus (Debian package prometheus) to evaluate the rules",
       isInterrupted: isInterrupted)
-    let check = try promtool.run(files: ["rules.yml": Array(text.utf8)]) {
-      ["check", "rules", "--lint=none", "\($0)/rules.yml"]
-    }
-    guard check.status == 0 else {
-      throw CommandError(.badInput, "\(path): \(Self.errorMessage(in: check.output))")
+    let version = try promtool.run(files: [:]) { _ in ["--version"] }.output.firstMatch(of: /version ([\d.]+)/)
+    name = "Prometheus \(version?.1 ?? "of an unknown version")"
+    for part in try RuleSet.ruleFiles(in: text, file: path) {
+      let check = try promtool.run(files: ["rules.yml": Array(part.utf8)]) {
+        ["check", "rules", "--lint=none", "\($0)/rules.yml"]
+      }
+      guard check.status == 0 else {
+        throw CommandError(.badInput, "\(path): \(Self.errorMessage(in: check.output))")
+      }
     }
     rules = try RuleSet(text, file: path, shortenedBy: divisor)
     selectors = Set(rules.rules.flatMap(\.expression.selectors)).sorted { $0.text < $1.text }

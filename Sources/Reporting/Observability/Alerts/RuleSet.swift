@@ -28,19 +28,41 @@ package struct RuleSet: Sendable {
   /// The indices of the alerting rules.
   var alerts: [Int] { rules.indices.filter { rules[$0].isAlert } }
 
-  /// Parses a Prometheus rule file.
+  private static func list(_ field: Field?) -> [Field] { (try? field?.list("a list")) ?? [] }
+
+  /// Returns the `spec` of a Kubernetes `PrometheusRule`, or of each one in a `List`. Returns nil for any other YAML.
+  private static func specs(in root: Field?) throws(ScenarioError) -> [Field]? {
+    guard let root, root.inner("kind") != nil else { return nil }
+    return try (root.inner("items").map(list) ?? [root]).map { item throws(ScenarioError) in
+      _ = try item.inner("kind")?.word(of: ["PrometheusRule"])
+      guard let spec = item.inner("spec") else { throw item.error("the PrometheusRule has no 'spec'") }
+      return spec
+    }
+  }
+
+  private static func root(of text: String, file: String) throws(ScenarioError) -> Field? {
+    try YAMLTree.read(text: text, file: file).map { Field(name: "rules", keyLocation: $0.location, value: $0) }
+  }
+
+  /// Returns the rules in `text` as files that Prometheus reads.
+  static func ruleFiles(in text: String, file: String) throws(ScenarioError) -> [String] {
+    try specs(in: root(of: text, file: file))?.map { spec in
+      // This key is only for Thanos.
+      let groups = list(spec.inner("groups")).map { $0.value.without("partial_response_strategy") }
+      return "groups: \(Tree.list(groups))"
+    } ?? [text]
+  }
+
+  /// Parses a Prometheus rule file, or Kubernetes resources with rules.
   ///
   /// - Parameter divisor: the factor by which to divide all durations in the rules.
   package init(_ text: String, file: String, shortenedBy divisor: Int64 = 1) throws {
-    func list(_ field: Field?) -> [Field] { (try? field?.list("a list")) ?? [] }
-    let root = try YAMLTree.read(text: text, file: file).map {
-      Field(name: "rules", keyLocation: $0.location, value: $0)
-    }
-    for group in list(root?.inner("groups")) {
+    let root = try Self.root(of: text, file: file)
+    for group in (try Self.specs(in: root) ?? [root].compactMap(\.self)).flatMap({ Self.list($0.inner("groups")) }) {
       if let field = group.inner("query_offset") ?? group.inner("limit") {
         throw field.keyError("this key is not supported in an alert evaluation; remove it")
       }
-      for rule in list(group.inner("rules")) {
+      for rule in Self.list(group.inner("rules")) {
         func value(_ key: String) -> String { (try? rule.inner(key)?.text("a string")) ?? "" }
         func duration(_ key: String) -> Nanoseconds {
           RuleExpression.duration(value(key), shortenedBy: divisor) ?? .zero
