@@ -48,10 +48,10 @@ package enum BuiltInClient: String, CaseIterable, Sendable {
     case .etcd: ["port", "lease", "reads", "user", "password"]
     case .http: ["port", "path"]
     case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation", "rollback_every"]
-    case .mongodb: ["port", "read_concern", "write_concern"]
-    case .nats: ["port", "replicas"]
-    case .redis: ["port", "lease", "user", "password", "sentinel"]
-    case .zookeeper: ["port", "lease", "reads"]
+    case .mongodb: ["port", "user", "password", "read_concern", "write_concern"]
+    case .nats: ["port", "user", "password", "replicas"]
+    case .redis: ["port", "lease", "user", "password", "sentinel", "sentinel_user", "sentinel_password"]
+    case .zookeeper: ["port", "lease", "reads", "user", "password"]
     }
   }
 

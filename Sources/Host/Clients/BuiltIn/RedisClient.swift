@@ -53,14 +53,21 @@ struct RedisClient: Store, InProcessClient {
   private mutating func connect(to host: String, port: UInt16) throws {
     if let data { try session.close(data.connection) }
     data = try RedisConnection(session, to: host, port: port)
-    guard session.options["user"] != nil || session.options["password"] != nil else { return }
-    _ = try data?.call(["auth", session.options["user"], session.options["password"] ?? ""].compactMap(\.self))
+    try data?.authenticate(user: session.options["user"], password: session.options["password"])
   }
 
   /// Asks the sentinel for the primary, and connects to it if it has changed.
   private mutating func findPrimary() throws {
     guard let sentinel, let name = session.options["sentinel"] else { return }
-    let address = try sentinel.call(["sentinel", "get-master-addr-by-name", name])
+    let request = ["sentinel", "get-master-addr-by-name", name]
+    var reply = try sentinel.reply(to: request)
+    // A sentinel without a password rejects AUTH, so the client waits to be asked.
+    if case .failure(let error) = reply, error.text.hasPrefix("NOAUTH") {
+      let prefix = session.options["sentinel_password"] == nil ? "" : "sentinel_"
+      try sentinel.authenticate(user: session.options[prefix + "user"], password: session.options[prefix + "password"])
+      reply = try sentinel.reply(to: request)
+    }
+    let address = try reply.mapError { $0.error(keepingConnection: false) }.get()
     let parts = address.elements.compactMap(\.text)
     guard parts.count == 2, let port = UInt16(parts[1]) else {
       throw ClientError.failed(.init("the sentinel does not know the primary '\(name)'", code: "unknown-primary"))
@@ -181,6 +188,10 @@ private struct RedisConnection {
   /// Sends a command, and returns the reply. An error reply ends the session.
   func call(_ words: [String]) throws -> Value {
     try reply(to: words).mapError { $0.error(keepingConnection: false) }.get()
+  }
+
+  func authenticate(user: String?, password: String?) throws {
+    if user != nil || password != nil { _ = try call(["auth", user, password ?? ""].compactMap(\.self)) }
   }
 
   func reply(to words: [String]) throws -> Result<Value, ErrorReply> {

@@ -19,6 +19,7 @@ class MongoClient(Client):
         self.client = pymongo.MongoClient(
             *address, replicaSet=name, retryWrites=False, retryReads=False, w=int(writers) if writers.isdigit() else writers,
             readConcernLevel=self.options.get("read_concern", "linearizable"),
+            username=self.options.get("user"), password=self.options.get("password"),
         )
         self.keys = self.client.test.faultline
         self.client.admin.command("ping")

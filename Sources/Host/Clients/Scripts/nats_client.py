@@ -11,7 +11,8 @@ import socket
 
 from faultline_client import Client, ClientError, Failed, serve
 
-NO_MESSAGE, WRONG_SEQUENCE = 10037, 10071
+# A replicated stream also rejects a conditional write while another write to its subject is in flight (10164).
+NO_MESSAGE, WRONG_SEQUENCE = (10037,), (10071, 10164)
 ABSENT, MARKER = "absent", "marker"
 MAX_MARKERS = 16
 
@@ -21,11 +22,16 @@ class NATSClient(Client):
         self.socket = socket.create_connection((self.server, self.port(4222)))
         self.lines = self.socket.makefile("rb")
         self.inbox, self.numbers = f"inbox.{os.urandom(8).hex()}", itertools.count()
-        self.socket.sendall(f'CONNECT {{"verbose": false, "headers": true, "no_responders": true}}\r\nSUB {self.inbox}.* 1\r\n'.encode())
+        greeting = {"verbose": False, "headers": True, "no_responders": True}
+        if "user" in self.options:
+            greeting |= {"user": self.options["user"], "pass": self.options.get("password", "")}
+        elif "password" in self.options:
+            greeting["auth_token"] = self.options["password"]
+        self.socket.sendall(f"CONNECT {json.dumps(greeting)}\r\nSUB {self.inbox}.* 1\r\n".encode())
         stream = {"name": "faultline", "subjects": ["key.>"], "storage": "file", "num_replicas": int(self.options.get("replicas", 1))}
         self.request("$JS.API.STREAM.CREATE.faultline", json.dumps(stream))
 
-    def request(self, subject, body, header="", allowed=None):
+    def request(self, subject, body, header="", allowed=()):
         inbox, headers = f"{self.inbox}.{next(self.numbers)}", f"NATS/1.0\r\n{header}\r\n"
         self.socket.sendall(f"HPUB {subject} {inbox} {len(headers)} {len(headers + body)}\r\n{headers}{body}\r\n".encode())
         for line in self.lines:
@@ -34,6 +40,8 @@ class NATSClient(Client):
             words = line.decode().split()
             if words[:1] == ["PING"]:
                 self.socket.sendall(b"PONG\r\n")
+            elif words[:1] == ["-ERR"]:
+                raise OSError(" ".join(words[1:]).strip("'"))
             elif words[:1] in (["MSG"], ["HMSG"]):
                 content = self.lines.read(int(words[-1]) + 2)
                 if len(content) < int(words[-1]) + 2:
@@ -43,7 +51,7 @@ class NATSClient(Client):
                 if content.startswith(b"NATS/1.0 503"):
                     raise Failed("no responders", code="no-responders")
                 reply = json.loads(content[int(words[-2]) if words[0] == "HMSG" else 0 :])
-                if "error" in reply and reply["error"].get("err_code") != allowed:
+                if "error" in reply and reply["error"].get("err_code") not in allowed:
                     raise OSError(reply["error"].get("description"))
                 return reply
         raise ClientError("the server has closed the connection", code="connection-closed")

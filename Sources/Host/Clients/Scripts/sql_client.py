@@ -86,9 +86,16 @@ class MySQLClient(SQLClient):
             client_flag=pymysql.constants.CLIENT.FOUND_ROWS,
         )
         self.cursor = connection.cursor()
-        self.execute(f"create database if not exists {option('database', 'test')}")
-        self.execute(f"use {option('database', 'test')}")
-        self.execute(TABLE)
+        database = "`" + option("database", "test").replace("`", "``") + "`"
+        try:
+            self.execute(f"select 1 from {database}.faultline limit 0")
+        except pymysql.Error as error:
+            # Only what is missing is created, because a replica rejects even `create if not exists`.
+            if error.args[:1] not in [(1049,), (1146,)]:
+                raise
+            self.execute(f"create database if not exists {database}")
+            self.execute(TABLE.replace("faultline", f"{database}.faultline"))
+        self.execute(f"use {database}")
         self.execute(f"set session transaction isolation level {self.isolation}")
 
     def is_conflict(self, error):
@@ -96,8 +103,8 @@ class MySQLClient(SQLClient):
         return error.args[:1] in [(1020,), (1062,), (1205,), (1213,)]
 
     def is_failure(self, error):
-        # The Galera node is not ready (1047), or the server is read-only (1290).
-        return error.args[:1] in [(1047,), (1290,)]
+        # The Galera node is not ready (1047), or the server is read-only (1290, 1836).
+        return error.args[:1] in [(1047,), (1290,), (1836,)]
 
 
 if sys.argv[1] == "postgres":

@@ -12,7 +12,9 @@ CONFLICTS = exceptions.BadVersionError, exceptions.NodeExistsError, exceptions.N
 
 class ZooKeeperClient(OptimisticClient):
     def connect(self):
-        self.client = KazooClient(f"{self.server}:{self.port(2181)}", timeout=float(self.options.get("lease", 2)))
+        option = self.options.get
+        account = [("digest", f"{option('user')}:{option('password', '')}")] if option("user") else None
+        self.client = KazooClient(f"{self.server}:{self.port(2181)}", timeout=float(option("lease", 2)), auth_data=account)
         self.client.start(timeout=0.5)
 
     def close(self):
