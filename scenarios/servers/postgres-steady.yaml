@@ -21,7 +21,7 @@ cluster:
   server:
     command: postgres
     environment:
-      PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
+      PATH: /usr/lib/postgresql/*/bin:/usr/bin:/bin
       PGDATA: /data/db
       PGDATABASE: postgres
     files:

@@ -21,7 +21,7 @@ cluster:
   server:
     # A power loss can leave an empty lock file. According to the manual, the operator must remove it.
     command: rm -f db/postmaster.pid; exec postgres
-    environment: {PATH: '/usr/lib/postgresql/15/bin:/usr/bin:/bin', PGDATA: /data/db}
+    environment: {PATH: '/usr/lib/postgresql/*/bin:/usr/bin:/bin', PGDATA: /data/db}
     files:
       settings.conf: |
         listen_addresses = '*'

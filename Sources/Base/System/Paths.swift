@@ -39,6 +39,17 @@ package enum CommandResolver {
     }
   }
 
+  /// Replaces each directory with a `*` in a `PATH` by the directories that match it, the highest version first.
+  package static func expandingWildcards(inPath path: String) -> String {
+    path.split(separator: ":", omittingEmptySubsequences: false).flatMap { pattern -> [String] in
+      var matches = glob_t()
+      defer { globfree(&matches) }
+      guard pattern.contains("*"), glob(String(pattern), 0, nil, &matches) == 0 else { return [String(pattern)] }
+      let found = (0..<matches.gl_pathc).compactMap { matches.gl_pathv[$0].map { String(cString: $0) } }
+      return found.sorted { $0.compare($1, options: .numeric) == .orderedDescending }
+    }.joined(separator: ":")
+  }
+
   package static func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
 
   package static func isProgram(_ path: String) -> Bool {

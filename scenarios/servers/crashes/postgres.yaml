@@ -20,7 +20,7 @@ cluster:
     environment:
       IP: ${ip}
       PATIENT: yes
-      PATH: /usr/lib/postgresql/15/bin:/usr/bin:/bin
+      PATH: /usr/lib/postgresql/*/bin:/usr/bin:/bin
       PGDATA: /data/db
       OPTIONS: ""
     ready: {command: pg_isready -h localhost}

@@ -8,7 +8,7 @@ duration: 15s
 cluster:
   program: server
   server:
-    environment: {PATH: '/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin', PGDATA: /data/db, PGHOST: db, PGDATABASE: postgres}
+    environment: {PATH: '/usr/lib/postgresql/*/bin:/usr/sbin:/usr/bin:/bin', PGDATA: /data/db, PGHOST: db, PGDATABASE: postgres}
     client: {builtin: http, servers: proxy}
   roles:
     db:

@@ -19,7 +19,7 @@ cluster:
     worker: {server: {command: python3 /scenario/shop.py worker, after: [db, queue], ready: {line: waiting}}}
   server:
     environment:
-      PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
+      PATH: /usr/lib/postgresql/*/bin:/usr/bin:/bin
       PGDATA: /data/db
       FIXES: none
       PGDATABASE: postgres

@@ -12,7 +12,7 @@ cluster:
       postgres -c listen_addresses=* -c unix_socket_directories= -c shared_buffers=16MB -c recovery_init_sync_method=syncfs
       -c deadlock_timeout=5ms -c log_min_messages=fatal
     environment:
-      PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
+      PATH: /usr/lib/postgresql/*/bin:/usr/bin:/bin
       PGDATA: /data/db
     ready: {command: pg_isready -h localhost}
     client: {builtin: postgres, options: {isolation: serializable}}

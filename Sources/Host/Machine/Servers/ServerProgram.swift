@@ -111,7 +111,9 @@ extension ServerSettings {
       }
       // These cannot be overridden, because assertions written to any other file would be silently lost.
       let forced = MachineImage.environment.filter { $0.key.hasPrefix("ANTITHESIS_") }
-      return environment.merging(defaults) { own, _ in own }.merging(forced) { $1 }
+      var all = environment.merging(defaults) { own, _ in own }.merging(forced) { $1 }
+      if container.source == nil { all["PATH"] = all["PATH"].map(CommandResolver.expandingWildcards) }
+      return all
     }
 
     /// The program settings for this server's clients. Clients use the server's container image but not its
