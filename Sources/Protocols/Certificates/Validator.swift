@@ -44,17 +44,26 @@ public struct Validator: Sendable {
   /// Whether to also check intermediate certificates for revocation.
   public var checksIntermediates = true
   let anchors: [Anchor]
+  /// The roots that cannot be used, for example because of their key's algorithm. They are not trusted.
+  public let skippedRoots: [(trustDomain: TrustDomain, reason: MalformedData)]
 
   /// Creates a validator that trusts the roots in `bundles`.
   ///
-  /// - Throws: if a bundle contains a certificate that cannot be parsed.
+  /// - Throws: if there are roots, but none can be parsed.
   public init(trusting bundles: [TrustBundle], revocation: RevocationMode) throws(MalformedData) {
-    self.revocation = revocation
-    do {
-      anchors = try bundles.flatMap { bundle in
-        try bundle.x509Authorities.map { (try ParsedCertificate($0), bundle.trustDomain) }
+    var anchors: [Anchor] = []
+    var skipped: [(trustDomain: TrustDomain, reason: MalformedData)] = []
+    for bundle in bundles {
+      for root in bundle.x509Authorities {
+        do { anchors.append((try ParsedCertificate(root), bundle.trustDomain)) } catch {
+          skipped.append((bundle.trustDomain, MalformedData(error)))
+        }
       }
-    } catch { throw MalformedData(error) }
+    }
+    if anchors.isEmpty, let first = skipped.first { throw first.reason }
+    self.revocation = revocation
+    self.anchors = anchors
+    skippedRoots = skipped
   }
 
   /// Builds and validates a path from a chain's leaf to a trusted root, without network access.

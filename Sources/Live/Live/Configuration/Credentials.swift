@@ -56,6 +56,14 @@ final class Credentials: Sendable {
   var tls: TLS? { current.withLock { $0.tls } }
   var token: Token? { current.withLock { $0.token } }
 
+  /// Why this process has no identity, although it had one; nil if it has.
+  var withdrawal: String? { workload?.withdrawal.map { "the SVID was withdrawn: \($0.message)" } }
+
+  /// Throws if a new connection would present a withdrawn SVID.
+  func requireIdentity() throws(LiveError) {
+    if let withdrawal { throw LiveError(.connectionLost, withdrawal) }
+  }
+
   init(_ access: ClusterAccess) throws(LiveError) {
     self.access = access
     workload = try access.spiffe.map(WorkloadIdentity.init)
@@ -111,6 +119,7 @@ final class Credentials: Sendable {
   /// - Precondition: must be called on the channel's event loop.
   func admitAfterHandshake(_ channel: any Channel, towards server: String) throws {
     guard tls != nil else { return }
+    try requireIdentity()
     let pipeline = channel.pipeline.syncOperations
     let check = HandshakeCheck { try self.admit(channel, towards: server) }
     try pipeline.addHandler(check, position: .after(pipeline.handler(type: NIOSSLClientHandler.self)))
@@ -143,6 +152,7 @@ final class Credentials: Sendable {
 
   /// Returns the reason a certificate is not currently trusted, or nil if it is trusted.
   private func rejectionReason(of leaf: NIOSSLCertificate, server: String?) -> String? {
+    if let withdrawal { return withdrawal }
     if let check = tls?.check {
       do {
         try check.check(leaf: leaf, server: server.flatMap { try access.spiffe?.id(ofNode: $0) })

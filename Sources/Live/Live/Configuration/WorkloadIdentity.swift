@@ -44,6 +44,8 @@ final class WorkloadIdentity: Sendable {
     /// The credentials received since the last `take()`, and the latest Workload API error. An error does not
     /// discard pending credentials.
     let pending = Mutex<(tls: Credentials.TLS?, failure: LiveError?)>((nil, nil))
+    /// The denial since which no SVID has arrived.
+    let withdrawal = Mutex<LiveError?>(nil)
   }
 
   private let inbox = Inbox()
@@ -59,8 +61,13 @@ final class WorkloadIdentity: Sendable {
         do {
           let tls = try Self.credentials(update.get(), settings, intermediates)
           inbox.pending.withLock { $0 = (tls, nil) }
+          inbox.withdrawal.withLock { $0 = nil }
           arrival.signal()
-        } catch { inbox.pending.withLock { $0.failure = LiveError(error) } }
+        } catch {
+          let failure = LiveError(error)
+          inbox.pending.withLock { $0.failure = failure }
+          if failure.code == .permissionDenied { inbox.withdrawal.withLock { $0 = failure } }
+        }
       }
     }
     guard arrival.wait(timeout: .now() + 10) == .success else {
@@ -70,6 +77,9 @@ final class WorkloadIdentity: Sendable {
   }
 
   deinit { task.cancel() }
+
+  /// The reason why the last SVID must not be used anymore (SPIFFE Workload API, section 5.2.1); nil if it may be.
+  var withdrawal: LiveError? { inbox.withdrawal.withLock { $0 } }
 
   /// Returns the updated credentials, or nil if they did not change.
   ///

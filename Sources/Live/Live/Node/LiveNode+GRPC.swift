@@ -49,6 +49,7 @@ extension LiveNode {
       channel.eventLoop.makeCompletedFuture {
         // The gRPC library cannot change the trusted CAs of a running server, so set up TLS for each connection
         // here.
+        try credentials.requireIdentity()
         if let tls = credentials.tls {
           let handler = NIOSSLServerHandler(
             context: tls.grpcServer, customVerificationCallback: tls.check?.verifyClient, configuration: .init())

@@ -167,7 +167,11 @@ package final class LiveNode: Sendable {
   /// closes all incoming connections.
   private func reloadCredentials() async throws {
     var problem: String?
+    var skippedRoots: [String] = []
     while true {
+      let skipped = credentials.tls?.check?.skippedRoots ?? []
+      for reason in skipped where !skippedRoots.contains(reason) { log("root_skipped", ["reason": reason]) }
+      skippedRoots = skipped
       try await Task.sleep(for: .seconds(1))
       do {
         let before = (credentials.tls?.files.first, credentials.token)
@@ -175,7 +179,8 @@ package final class LiveNode: Sendable {
         if (credentials.tls?.files.first, credentials.token) != before { limiter.closeAll() }
         problem = nil
       } catch {
-        if exchange(&problem, with: error.message) != error.message { log("credentials_kept", ["reason": error]) }
+        let event = credentials.withdrawal == nil ? "credentials_kept" : "credentials_withdrawn"
+        if exchange(&problem, with: error.message) != error.message { log(event, ["reason": error]) }
       }
       for reason in await credentials.closeUntrustedConnections() { log("connection_closed", ["reason": reason]) }
     }

@@ -14,22 +14,26 @@ struct ProofOfPossession: Codable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case certificates, signature = "ecdsa_signature"
+    case certificates, hash, signature = "ecdsa_signature"
   }
 
   /// The node's certificate chain, sent in its first message.
   var certificates: [Data]?
   /// The nonce of a challenge, or the nonce and signature of a response.
   var signature: Signature?
+  /// The hash function that a challenge asks for; nil for SHA-256.
+  var hash: String?
 
   static func decode(_ json: Data) -> Self { (try? JSONDecoder().decode(Self.self, from: json)) ?? Self() }
 
   func response(signedBy key: SigningKey) throws -> Self {
-    guard let challenge = signature?.nonce, challenge.count == 32 else {
+    guard let challenge = signature?.nonce, challenge.count == 32, [nil, "sha256", "sha384"].contains(hash) else {
       throw LiveError(.invalidArgument, "the server's x509pop challenge is invalid")
     }
     var response = Signature()
-    let numbers = try key.key.signature(for: challenge + response.nonce).rawRepresentation
+    let nonces = challenge + response.nonce
+    let signed = try hash == "sha384" ? key.key.signature(for: SHA384.hash(data: nonces)) : key.key.signature(for: nonces)
+    let numbers = signed.rawRepresentation
     response.r = numbers.prefix(32)
     response.s = numbers.suffix(32)
     return Self(signature: response)

@@ -96,6 +96,9 @@ struct PeerVerifier: Sendable {
     evidence = RevocationEvidence(crls: crls)
   }
 
+  /// Describes the roots that cannot be used.
+  var skippedRoots: [String] { validator.skippedRoots.map { "\($0.trustDomain): \($0.reason)" } }
+
   /// Verifies a peer's certificate after the handshake.
   ///
   /// - Parameter server: the expected server ID, or nil to verify a client.

@@ -14,7 +14,7 @@ import GRPCCore
 ///     }
 ///
 /// Each stream yields the current state, followed by every update. On failure it yields the error and reconnects,
-/// so callers should keep the last good value. A stream ends when its consumer stops iterating.
+/// so callers should keep the last good value, unless the error's code is `permissionDenied`. A stream ends when its consumer stops iterating.
 public final class WorkloadClient: Sendable {
   /// A stream of Workload API updates, interleaved with any errors.
   public typealias Updates<Value> = AsyncStream<Result<Value, LiveError>>
@@ -50,12 +50,12 @@ public final class WorkloadClient: Sendable {
       guard !response.svids.isEmpty else {
         throw RPCError(code: .permissionDenied, message: "the Workload API response has no SVID")
       }
-      let identities = try response.svids.map {
-        X509Identity(try X509SVID(unverified: PEM.decode(Array($0.x509Svid))), key: Array($0.x509SvidKey))
+      let svids = try Self.readable(response.svids) {
+        (X509Identity(try X509SVID(unverified: PEM.decode(Array($0.x509Svid))), key: Array($0.x509SvidKey)), $0.bundle)
       }
-      let own = zip(identities, response.svids).map { ("\($0.svid.id.trustDomain.id)", $1.bundle) }
+      let own = svids.map { ("\($0.svid.id.trustDomain.id)", $1) }
       return X509Context(
-        identities: identities, bundles: try Self.bundles(response.federatedBundles.merging(own) { $1 }),
+        identities: svids.map(\.0), bundles: try Self.bundles(response.federatedBundles.merging(own) { $1 }),
         crls: response.crl.map(Array.init))
     }
   }
@@ -70,7 +70,7 @@ public final class WorkloadClient: Sendable {
   /// Streams the JWT bundles used by `JWTSVID(validating:audience:trusting:at:)`.
   public func jwtBundles() -> Updates<[TrustBundle]> {
     watch(WorkloadAPI.jwtBundles) { response in
-      try response.bundles.sorted { $0.key < $1.key }.map {
+      try Self.readable(response.bundles.sorted { $0.key < $1.key }) {
         try TrustBundle(TrustDomain(nameOrID: $0), json: Array($1), assumedUse: "jwt-svid")
       }
     }
@@ -91,8 +91,18 @@ public final class WorkloadClient: Sendable {
     }
   }
 
+  /// Reads the items of a list, and leaves out those that cannot be read. Otherwise, a change in a federated domain
+  /// would block the renewal of this workload's SVID.
+  ///
+  /// - Throws: if no item can be read.
+  private static func readable<Item, Value>(_ items: [Item], _ read: (Item) throws -> Value) throws -> [Value] {
+    let results = items.map { item in Result { try read(item) } }
+    let values = results.compactMap { try? $0.get() }
+    return values.isEmpty ? try results.map { try $0.get() } : values
+  }
+
   private static func bundles(_ roots: [String: Data]) throws -> [TrustBundle] {
-    try roots.sorted { $0.key < $1.key }.map {
+    try readable(roots.sorted { $0.key < $1.key }) {
       try TrustBundle(TrustDomain(nameOrID: $0), x509Authorities: $1.isEmpty ? [] : PEM.decode(Array($1)))
     }
   }

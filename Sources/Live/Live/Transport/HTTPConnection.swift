@@ -85,6 +85,7 @@ final class HTTPConnection: Connection {
   private func post(_ body: [UInt8], _ type: String, to method: Method, timeout: Nanoseconds) async throws
     -> [UInt8]
   {
+    try credentials.requireIdentity()
     var request = HTTPClientRequest(url: "\(origin)\(method.path)")
     request.method = .POST
     request.body = .bytes(ByteBuffer(bytes: body))

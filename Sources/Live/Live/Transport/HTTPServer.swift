@@ -28,6 +28,7 @@ extension Router<ChannelContext> {
         return LimitedChannel(limiter: limiter) { _ in HTTP1Channel(responder: responder, configuration: http1) }
       }
       return LimitedChannel(limiter: limiter) { channel in
+        try credentials.requireIdentity()
         credentials.watch(channel)
         let tls = credentials.tls ?? first
         return try HTTP2UpgradeChannel(
