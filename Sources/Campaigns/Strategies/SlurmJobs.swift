@@ -91,7 +91,7 @@ final class SlurmJobs {
           unfinished.removeFirst()
           continue
         }
-      } catch let error as CommandError where error.status != .missingTool {
+      } catch let error as CommandError where error.code != .missingTool {
         guard .now - lastResponse < Self.maxOutage else { throw error }
       }
       tick()

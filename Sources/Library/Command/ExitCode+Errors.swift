@@ -13,7 +13,7 @@ extension ExitCode {
     case is Run.Interrupted: return ExitCode(ExitStatus.interrupted.rawValue)
     case let status as ExitStatus: return ExitCode(status.rawValue)
     case let error as any ErrorWithExitCode: status = error.code
-    case is ScenarioError, is OTelEnvironment.InvalidVariable: status = .badInput
+    case is ScenarioError: status = .badInput
     case is StoredFormat.TooNew, OutputError.collision: status = .badInput
     case is RunStore.WriteError, is ConfinedPath.Failure, is OutputError: status = .inputOutput
     default: return nil
