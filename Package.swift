@@ -222,7 +222,8 @@ let programs: [Target] = [
   program("Gossip", ""),
   program("Replica", "CRDT Replication"),
   program(
-    "Mesh", "DataFiles Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Incidents"),
+    "Mesh", "DataFiles Raft CRDT Membership Routing ControlLoop Policies RaftHosting RaftChecking Healing Incidents"
+  ),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
 ]
 
@@ -314,6 +315,7 @@ let allTests: [Target] = [
   tests("Host/TestControl", "TestControl"),
   tests("Host/Clients", "Clients"),
   tests("Host/Machine", "Machine"),
+  tests("Host/Compose", "Compose"),
   tests("Programs/Programs", "TestSupport"),
   tests("Programs/Checkers", "TestSupport"),
   tests("Simulation/Scenarios", "TestSupport"),

@@ -79,6 +79,7 @@ nav:
           - docs/reference/determinism.md
           - docs/reference/campaigns.md
           - docs/reference/hunt-strategy.md
+          - docs/reference/limits.md
           - docs/reference/glossary.md
       - Real programs:
           - docs/reference/machine.md

@@ -36,7 +36,9 @@ def copy_notices(directory):
     toolchain = pathlib.Path(
         re.search(r'"runtimeResourcePath": "(.*)"', output("swiftc", "-print-target-info"))[1]
     ).parents[1]
-    sources = {name: next((checkouts / name).glob("LICENSE*")) for name in ["Yams", "SwiftCSV", "swift-argument-parser"]}
+    sources = {
+        name: next((checkouts / name).glob("LICENSE*")) for name in ["Yams", "SwiftCSV", "swift-argument-parser"]
+    }
     sources["swift-and-foundation"] = toolchain / "share/swift/LICENSE.txt"
     # Yams bundles LibYAML, and Foundation bundles ICU, but neither includes the notice.
     packages = {

@@ -98,7 +98,12 @@ package struct Field: Sendable {
   }
 
   /// Returns the nested field for `key`, or nil if the value is not a map or has no such key.
-  package func inner(_ key: String) -> Field? { entries?.first { $0.key == key }?.field }
+  package func inner(_ key: String) -> Field? {
+    guard case .map(let entries) = value.content, let entry = entries.first(where: { $0.key == key }) else {
+      return nil
+    }
+    return Field(name: "\(name).\(key)", keyLocation: entry.location, value: entry.value)
+  }
 
   package func element(_ tree: Tree) -> Field { Field(name: name, keyLocation: tree.location, value: tree) }
 

@@ -17,6 +17,7 @@ package struct DataTable {
   private static let separators: [Character] = ["\t", ";", ",", "|", " "]
   /// The number of lines from which the layout is inferred.
   static let sampleSize: Int = 100
+  private static let missing: [String] = ["n/a", "na", "null"]
   /// No cell is like this, so it shows whether the parser has reached the end outside of quotes.
   private static let endMark: String = "\u{10FFFF}"
 
@@ -52,7 +53,11 @@ package struct DataTable {
     let counts = rows.prefix(Self.sampleSize).map { usableCells($0.cells) }
     guard let first = counts.firstIndex(of: counts.max() ?? 0) else { return }
     // A damaged first row must give an error, and not pass for a header.
-    begin(at: counts[..<first].lastIndex(of: 0).map { $0 + 1 } ?? 0)
+    let header = (0..<first).last { index in
+      counts[index] == 0
+        && !rows[index].cells.contains { $0.hasPrefix("#") || Self.missing.contains($0.lowercased()) }
+    }
+    begin(at: header.map { $0 + 1 } ?? 0)
   }
 
   /// Takes the rows before `index` as the title and the header.
@@ -79,7 +84,7 @@ package struct DataTable {
     var line = 1
     do {
       let csv = try EnumeratedCSV(string: text, delimiter: .character(separator), loadColumns: false, rowLimit: 0)
-      try csv.enumerateAsArray(startAt: 0) { fields in
+      try csv.enumerateAsArray(rowLimit: nil) { fields in
         var cells = fields.map { $0.last?.isWhitespace == true ? $0.trimmingCharacters(in: .whitespaces) : $0 }
         if separator == " " { cells.removeAll(where: \.isEmpty) }
         while cells.last == "" { cells.removeLast() }
@@ -117,7 +122,8 @@ package struct DataTable {
       header.map { $0[column] }.last { !$0.isEmpty }.map { quoted($0) } ?? "number \(column + 1)"
     }
     let title = "ignored \(HumanFormat.count(UInt64(titleLines), "line")) above the table"
-    let unused = "ignored \(HumanFormat.count(UInt64(columns.count), "column")): \(columns.prefix(8).joined(separator: ", "))"
+    let unused =
+      "ignored \(HumanFormat.count(UInt64(columns.count), "column")): \(columns.prefix(8).joined(separator: ", "))"
     return (titleLines > 0 ? [title] : []) + (columns.isEmpty ? [] : [unused])
   }
 
@@ -125,7 +131,8 @@ package struct DataTable {
 
   /// Whether a cell is a number, with either decimal separator.
   package static func isNumber(_ cell: String) -> Bool {
-    Double(cell) != nil || Double(cell.replacingBytes(of: ",", with: ".")) != nil
+    Double(cell) != nil
+      || cell.last != "," && cell.first != "," && Double(cell.replacingBytes(of: ",", with: ".")) != nil
   }
 
   /// Parses the cells of a column as numbers within `bounds`. `expected` describes them in an error.

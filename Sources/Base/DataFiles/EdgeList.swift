@@ -9,7 +9,8 @@ enum EdgeList {
   /// Returns the columns of the two nodes if a row names them.
   private static func ends(in cells: [String]) -> (source: Int, target: Int)? {
     let names = cells.map { $0.lowercased() }
-    guard let source = names.firstIndex(where: sources.contains), let target = names.firstIndex(where: targets.contains)
+    guard let source = names.firstIndex(where: sources.contains),
+      let target = names.firstIndex(where: targets.contains)
     else { return nil }
     return (source, target)
   }
@@ -19,7 +20,9 @@ enum EdgeList {
 
   private static func isEdge(_ cells: [String]) -> Bool {
     // Otherwise the row was split at the wrong character.
-    guard cells.count >= 2, let last = cells[0].last, !",;".contains(last), !cells[0].contains("{") else { return false }
+    guard cells.count >= 2, let last = cells[0].last, !",;".contains(last), !cells[0].contains("{") else {
+      return false
+    }
     return cells.count == 2 || hasDictionary(cells) || DataTable.isNumber(cells[2])
   }
 
@@ -48,7 +51,8 @@ enum EdgeList {
 
     for row in table.rows where row[source].isEmpty || row[target].isEmpty {
       throw data.error(
-        line: row.line, "found \(quoted(row.cells.joined(separator: " "))); expected two nodes and an optional weight")
+        line: row.line,
+        "found \(quoted(row.cells.joined(separator: " "))); expected two nodes and an optional weight")
     }
     let none = Double.infinity
     let numbers = try weight.map { column throws(ScenarioError) in

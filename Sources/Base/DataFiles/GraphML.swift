@@ -6,6 +6,15 @@ import FoundationXML
 final class GraphML: NSObject, XMLParserDelegate {
   private typealias Edge = (source: String, target: String, data: [String: String], line: Int)
 
+  /// `XMLParser` passes on only the number of an error.
+  private static let reasons: [Int: String] = [
+    4: "found text outside the root element", 5: "the file ends too early, or has text after the root element",
+    9: "found a character that XML or the file's encoding does not allow", 26: "found an unknown entity",
+    23: "found '&' without ';'; write it as &amp;",
+    68: "found '&' or '<' without a name; write it as &amp; or &lt;",
+    64: "the XML declaration is not at the start", 76: "an end tag does not match its start tag",
+  ]
+
   /// The names of the open elements, from the root.
   private var path: [String] = []
   private var hasEnded: Bool = false
@@ -105,7 +114,7 @@ final class GraphML: NSObject, XMLParserDelegate {
   func parser(_ parser: XMLParser, foundCDATA block: Data) { text += String(decoding: block, as: UTF8.self) }
 
   func parser(_ parser: XMLParser, parseErrorOccurred error: any Error) {
-    let reason = (error as NSError).localizedDescription.trimmingCharacters(in: .whitespacesAndNewlines)
-    fail(parser, "invalid XML: \(reason)")
+    let code = (error as NSError).code
+    fail(parser, "invalid XML: \(Self.reasons[code] ?? "error \(code) of libxml2")")
   }
 }

@@ -48,12 +48,15 @@ package enum TimeColumn {
   }
 
   /// Returns the seconds from the first row to each row.
-  package static func seconds(in column: Int, of table: DataTable, _ data: DataText) throws(ScenarioError) -> [Double] {
+  package static func seconds(in column: Int, of table: DataTable, _ data: DataText) throws(ScenarioError)
+    -> [Double]
+  {
     guard let first = table.rows.first else { return [] }
     guard !looksLikeDate(first[column]) else {
       let dates = try table.rows.map { row throws(ScenarioError) in
         if let date = date(row[column]) { return date }
-        throw data.error(line: row.line, "found \(quoted(row[column])); expected a date such as 2026-04-10 12:30:00")
+        throw data.error(
+          line: row.line, "found \(quoted(row[column])); expected a date such as 2026-04-10 12:30:00")
       }
       return dates.map { $0.timeIntervalSince(dates[0]) }
     }

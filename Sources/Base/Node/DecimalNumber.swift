@@ -16,7 +16,8 @@ package struct DecimalNumber: Hashable, Sendable, CustomStringConvertible {
     let whole = mantissa.prefix { $0 != point }
     let fraction = mantissa.dropFirst(whole.count + 1)
     let all = Array(whole) + fraction
-    let power = mantissa.count == bytes.count ? "0" : String(decoding: bytes.dropFirst(mantissa.count + 1), as: UTF8.self)
+    let power =
+      mantissa.count == bytes.count ? "0" : String(decoding: bytes.dropFirst(mantissa.count + 1), as: UTF8.self)
     guard let power = Int32(power), !all.isEmpty, all.allSatisfy({ $0 &- zero < 10 }) else { return nil }
 
     let end = all.lastIndex { $0 != zero }.map { $0 + 1 } ?? 0

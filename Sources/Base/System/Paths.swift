@@ -45,7 +45,7 @@ package enum CommandResolver {
       var matches = glob_t()
       defer { globfree(&matches) }
       guard pattern.contains("*"), glob(String(pattern), 0, nil, &matches) == 0 else { return [String(pattern)] }
-      let found = (0..<matches.gl_pathc).compactMap { matches.gl_pathv[$0].map { String(cString: $0) } }
+      let found = (0..<Int(matches.gl_pathc)).compactMap { matches.gl_pathv[$0].map { String(cString: $0) } }
       return found.sorted { $0.compare($1, options: .numeric) == .orderedDescending }
     }.joined(separator: ":")
   }

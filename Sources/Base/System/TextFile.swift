@@ -1,4 +1,5 @@
 import FaultlineConfiguration
+import FaultlinePrimitives
 import Foundation
 
 /// A text file of the user, of limited size.
@@ -34,7 +35,9 @@ package struct TextFile {
   }
 
   private static func tooLarge(_ path: String, _ maxMiB: Int) -> ScenarioError {
-    ScenarioError(at: FileLocation(file: path), "the file is larger than \(maxMiB) MiB; expected at most that")
+    ScenarioError(
+      at: FileLocation(file: path),
+      "the file is larger than \(maxMiB) MiB; expected at most \(HumanFormat.count(UInt64(maxMiB << 20))) bytes")
   }
 
   /// Returns the text, which must be UTF-8, without a byte order mark.

@@ -54,7 +54,7 @@ package struct Slurm {
       }
       for number in left { try? FileManager.default.removeItem(atPath: "\(jobs.directory)/\(number).end") }
       let array = try jobs.submit("array", taskScript(jobs), ["--array=\(Self.ranges(left))"])
-      let merge = try jobs.submit(
+      _ = try jobs.submit(
         "merge", mergeScript(parts, into: directory, jobs), ["--dependency=afterany:\(array)"])
       let hasEnded = try jobs.wait {
         line.show(

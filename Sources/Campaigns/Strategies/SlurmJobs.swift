@@ -12,7 +12,8 @@ final class SlurmJobs {
 
   /// A state that is not listed here, such as that of a newer release, counts as unfinished.
   private static let finalStates: [Substring] = [
-    "BOOT_FAIL", "CANCELLED", "COMPLETED", "DEADLINE", "FAILED", "NODE_FAIL", "OUT_OF_MEMORY", "PREEMPTED", "REVOKED",
+    "BOOT_FAIL", "CANCELLED", "COMPLETED", "DEADLINE", "FAILED", "NODE_FAIL", "OUT_OF_MEMORY", "PREEMPTED",
+    "REVOKED",
     "TIMEOUT",
   ]
   /// A busy controller fails requests for a while, and one that restarts for minutes.
@@ -106,7 +107,9 @@ final class SlurmJobs {
   func cancelUnfinished() {
     for job in unfinished.reversed() {
       let arguments = job.cluster + [job.id]
-      guard (0..<Self.cancelAttempts).allSatisfy({ _ in (try? Self.tool("scancel", arguments)) == nil }) else { continue }
+      guard (0..<Self.cancelAttempts).allSatisfy({ _ in (try? Self.tool("scancel", arguments)) == nil }) else {
+        continue
+      }
       Terminal.log("warning: a job may still be queued; run `\(Invocation.shell(["scancel"] + arguments))`\n")
     }
     unfinished = []
@@ -114,7 +117,8 @@ final class SlurmJobs {
 
   private func hasEnded(_ job: Job) throws -> Bool {
     do {
-      let states = try Self.tool("squeue", job.cluster + ["--noheader", "--jobs=\(job.id)", "--states=all", "--format=%T"])
+      let states = try Self.tool(
+        "squeue", job.cluster + ["--noheader", "--jobs=\(job.id)", "--states=all", "--format=%T"])
       return states.split(separator: "\n").allSatisfy { $0.hasPrefix("CLUSTER:") || Self.finalStates.contains($0) }
     } catch  where "\(error)".contains("Invalid job id") {
       // Slurm forgets a job some minutes after its end.
@@ -130,7 +134,8 @@ final class SlurmJobs {
     case 0: return text
     case 127: throw CommandError(.missingTool, "\(name) was not found; add Slurm's commands to the PATH")
     default:
-      throw CommandError(.internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")
+      throw CommandError(
+        .internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")
     }
   }
 }

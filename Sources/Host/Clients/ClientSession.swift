@@ -170,7 +170,9 @@ final class ClientSession {
     try receive(on: connection) { (socket: inout BufferedSocket) in socket.takeMessage() }
   }
 
-  private func receive<Item>(on connection: Connection, taking take: (inout BufferedSocket) throws -> Item?) throws -> Item {
+  private func receive<Item>(on connection: Connection, taking take: (inout BufferedSocket) throws -> Item?) throws
+    -> Item
+  {
     try call { () -> Item? in
       guard var socket = sockets.removeValue(forKey: connection) else {
         preconditionFailure("a closed connection cannot be used")

@@ -82,7 +82,9 @@ struct ComposeVariables {
     let values = try read([path], after: inherited)
     let files = ((lookups.contains { inherited[$0] != nil } ? earlier : []) + [path]).map { number(ofFile: $0) }
     var references: [String: String] = [:]
-    for (name, value) in values { references[name] = conceal(value, as: VariableReference(files: files, name: name)) }
+    for (name, value) in values {
+      references[name] = conceal(value, as: VariableReference(files: files, name: name))
+    }
     return (references, lookups)
   }
 
@@ -203,7 +205,9 @@ struct ComposeVariables {
           open += character == "{" ? 1 : character == "}" ? -1 : 0
           return open == 0
         }
-        guard let end = end ?? rest.lastIndex(of: "}"), depth < 16 else { throw Self.malformed("$\(rest)", at: location) }
+        guard let end = end ?? rest.lastIndex(of: "}"), depth < 16 else {
+          throw Self.malformed("$\(rest)", at: location)
+        }
         result += try value(of: rest[..<end].dropFirst(), at: location, conceals: conceals, depth: depth)
         rest = rest[end...].dropFirst()
       } else if case let name = Self.name(in: rest), !name.isEmpty {
@@ -241,7 +245,8 @@ struct ComposeVariables {
     case (nil, _), ("-", _), ("+", _), ("?", _): break
     default: throw Self.malformed("${\(body)}", at: location)
     }
-    return conceals ? conceal(value ?? "", as: VariableReference(files: scope.files[name] ?? [], name: name)) : value ?? ""
+    return conceals
+      ? conceal(value ?? "", as: VariableReference(files: scope.files[name] ?? [], name: name)) : value ?? ""
   }
 
   private static func name(in text: Substring) -> Substring {

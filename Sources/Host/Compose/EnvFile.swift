@@ -72,11 +72,14 @@ package struct EnvFile {
     rest.removeFirst()
     take { $0 != "\n" && "\t\u{B}\u{C}\r \u{85}\u{A0}".unicodeScalars.contains($0) }
 
-    let value = try rest.first == "'" || rest.first == "\"" ? quotedValue(at: location) : (plainValue(), false)
+    let value =
+      try rest.first == "'" || rest.first == "\""
+      ? quotedValue(at: location) : (text: plainValue(), isLiteral: false)
     guard !value.text.unicodeScalars.contains(where: { $0 == "\0" || $0 >= "\u{10FFF0}" }) else {
       throw ScenarioError(at: location, "the value of \(name) has a character that an environment cannot hold")
     }
-    return Entry(name: name, content: value.isLiteral ? .literal(value.text) : .template(value.text), location: location)
+    return Entry(
+      name: name, content: value.isLiteral ? .literal(value.text) : .template(value.text), location: location)
   }
 
   /// Reads up to the end of the line, or to a `#` after a space.
@@ -86,7 +89,9 @@ package struct EnvFile {
     return Self.string(whole[..<(comment ?? whole.endIndex)])
   }
 
-  private mutating func quotedValue(at location: FileLocation) throws(ScenarioError) -> (text: String, isLiteral: Bool) {
+  private mutating func quotedValue(at location: FileLocation) throws(ScenarioError) -> (
+    text: String, isLiteral: Bool
+  ) {
     let quote = rest.removeFirst()
     var text = ""
     while true {
@@ -106,7 +111,7 @@ package struct EnvFile {
     guard next != quote else { return String(quote) }
     guard quote == "\"" else { return "\\\(next)" }
     guard next == "0" else { return Self.escapes[next] ?? "\\\(next)" }
-    let digits = Self.string(rest.prefix(3).prefix(while: ("0"..."9").contains))
+    let digits = Self.string(rest.prefix(3).prefix { $0 >= "0" && $0 <= "9" })
     rest.removeFirst(digits.count)
     return (digits.count == 3 ? UInt8(digits, radix: 8) : nil).map { String(Unicode.Scalar($0)) } ?? "\\\(digits)"
   }

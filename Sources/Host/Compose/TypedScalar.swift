@@ -24,12 +24,15 @@ enum TypedScalar {
     let digits = unsigned.dropFirst(prefixed == nil ? 0 : 2)
     let radix = prefixed ?? (unsigned.hasPrefix("0") ? 8 : 10)
     guard digits.first?.isHexDigit == true else { return nil }
-    return Int64(sign + digits, radix: radix).map(String.init) ?? UInt64(sign + digits, radix: radix).map(String.init)
+    return Int64(sign + digits, radix: radix).map(String.init)
+      ?? UInt64(sign + digits, radix: radix).map(String.init)
   }
 
   /// Prints the shortest digits that identify the number, with an exponent outside of the range of `%g`.
   private static func fraction(_ text: String) -> String? {
-    guard text.allSatisfy("0123456789+-.eE".contains), let number = Double(text), number.isFinite else { return nil }
+    guard text.allSatisfy("0123456789+-.eE".contains), let number = Double(text), number.isFinite else {
+      return nil
+    }
     guard number == 0 || (1e-4..<1e6).contains(abs(number)) else {
       return (0...16).lazy.map { String(format: "%.\($0)e", number) }.first { Double($0) == number }
     }

@@ -23,7 +23,8 @@ struct AlertsCommand: AsyncParsableCommand {
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, markdown, json }
 
-  @Argument(help: "A Prometheus rule file, or a Kubernetes PrometheusRule.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(
+    help: "A Prometheus rule file, or a Kubernetes PrometheusRule.", completion: .file(extensions: ["yaml", "yml"]))
   var rules: String
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))

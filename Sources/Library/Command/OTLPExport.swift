@@ -59,7 +59,8 @@ struct OTLPExport: ParsableArguments, Sendable {
     throws
   {
     var exporter = OTLPExporter(endpoint: endpoint) { Interruption.isRequested }
-    exporter.headers = OTelEnvironment(warn: Terminal.warnOnce).headers() + header.compactMap(OTelEnvironment.header)
+    exporter.headers =
+      OTelEnvironment(warn: Terminal.warnOnce).headers() + header.compactMap(OTelEnvironment.header)
     exporter.timeout = timeout.nanoseconds
     exporter.retryTimeout = retryFor.nanoseconds
     exporter.usesProtobuf = encoding == .protobuf

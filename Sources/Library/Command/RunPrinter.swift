@@ -24,7 +24,9 @@ struct RunPrinter {
     }
     let files = runs.count / runner.runsPerFile
     let scenarios = files == 1 ? runs[0].file.scenario.name : HumanFormat.count(UInt64(files), "scenario")
-    let range = seeds.lowerBound == seeds.upperBound ? "seed \(runs[0].seed)" : "seeds \(seeds.lowerBound)..\(seeds.upperBound)"
+    let range =
+      seeds.lowerBound == seeds.upperBound
+      ? "seed \(runs[0].seed)" : "seeds \(seeds.lowerBound)..\(seeds.upperBound)"
     Terminal.log(
       "faultline \(Version.current): \(HumanFormat.count(UInt64(runs.count), "run")) of \(scenarios), \(range)\n")
     if runner.options.directory != nil, !runner.options.keepsPasses {

@@ -54,7 +54,9 @@ package struct TrafficShape: Hashable, Sendable {
     // `for` rounds the speed, so a fitted trace may be slightly too long.
     guard time(of: last) - duration > duration / 100 else { return trace.file.notes }
     let name = trace.file.path.pathParts.last ?? ""
-    let (length, share) = (HumanFormat.duration(time(of: last).count), 100 * duration.seconds / time(of: last).seconds)
+    let (length, share) = (
+      HumanFormat.duration(time(of: last).count), 100 * duration.seconds / time(of: last).seconds
+    )
     return trace.file.notes + [
       "\(name): the run uses only the first \(HumanFormat.percent(share)) of the trace, which takes \(length); "
         + "set `speed` or `for` to replay all of it"

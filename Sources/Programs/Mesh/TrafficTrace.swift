@@ -45,11 +45,15 @@ struct TrafficTrace: Hashable, Sendable {
     }
   }
 
-  private static func isUsable(_ cell: String) -> Bool { DataTable.isNumber(cell) || TimeColumn.looksLikeDate(cell) }
+  private static func isUsable(_ cell: String) -> Bool {
+    DataTable.isNumber(cell) || TimeColumn.looksLikeDate(cell)
+  }
   private static func usableCells(_ cells: [String]) -> Int { min(cells.count(where: isUsable), 2) }
 
   /// Finds the columns of the times and of the rates. A trace of inter-arrival times has no rates.
-  private static func columns(of table: DataTable, _ data: DataText) throws(ScenarioError) -> (time: Int, rate: Int?) {
+  private static func columns(of table: DataTable, _ data: DataText) throws(ScenarioError) -> (
+    time: Int, rate: Int?
+  ) {
     let sample = table.rows.prefix(3)
     let width = (table.header + sample).map(\.cells.count).max() ?? 0
     func isDate(_ column: Int) -> Bool { sample.contains { TimeColumn.looksLikeDate($0[column]) } }
@@ -82,11 +86,14 @@ struct TrafficTrace: Hashable, Sendable {
     return isReversed ? (second, first) : (first, second)
   }
 
-  private mutating func readRates(_ table: DataTable, _ time: Int, _ rate: Int, _ data: DataText) throws(ScenarioError) {
+  private mutating func readRates(_ table: DataTable, _ time: Int, _ rate: Int, _ data: DataText)
+    throws(ScenarioError)
+  {
     let seconds = try TimeColumn.seconds(in: time, of: table, data)
     let rates = try table.numbers(in: rate, 0...Self.maxRate, "requests per second, 0 or more, and at most 1e15")
     for (index, row) in table.rows.enumerated().dropFirst() where seconds[index] <= seconds[index - 1] {
-      throw data.error(line: row.line, "found the time \(row[time]); expected a time later than the previous line's")
+      throw data.error(
+        line: row.line, "found the time \(row[time]); expected a time later than the previous line's")
     }
     rows = zip(seconds, rates).map(Row.init)
   }

@@ -32,11 +32,11 @@ package struct HistoryCursor {
     let change: Entry.Change
     switch kind {
     case .invoked, .replaced:
-      let source = simulation.plan.workload?.value.source
-      guard
-        let operation = simulation.operations.chosen[number]
-          ?? source?.request(number: number, choices: simulation.choices)
-      else { preconditionFailure("an operation comes from a client or from the workload") }
+      let (source, choices) = (simulation.plan.workload?.value.source, simulation.choices)
+      let chosen = simulation.operations.chosen[number]
+      guard let operation = chosen ?? source?.request(number: number, choices: choices) else {
+        preconditionFailure("an operation comes from a client or from the workload")
+      }
       change = .invoked(operation)
     case .completed:
       change = .ended(simulation.operations.responses[responses])

@@ -8,7 +8,9 @@ package struct OTelEnvironment {
   private let variables: [String: String]
   private let warn: (String) -> Void
 
-  package init(_ variables: [String: String] = ProcessInfo.processInfo.environment, warn: @escaping (String) -> Void) {
+  package init(
+    _ variables: [String: String] = ProcessInfo.processInfo.environment, warn: @escaping (String) -> Void
+  ) {
     self.variables = variables.mapValues { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.value.isEmpty }
     self.warn = warn
   }
@@ -62,7 +64,11 @@ package struct OTelEnvironment {
     var names: [String] = []
     for name in text.lowercased().split(separator: ",").map({ $0.trimmingCharacters(in: .whitespaces) })
     where !names.contains(name) {
-      if known.contains(name) { names.append(name) } else { ignore(name, of: "OTEL_PROPAGATORS", alternatives(known)) }
+      if known.contains(name) {
+        names.append(name)
+      } else {
+        ignore(name, of: "OTEL_PROPAGATORS", alternatives(known))
+      }
     }
     return names.isEmpty ? nil : CanonicalYAML.list(names)
   }

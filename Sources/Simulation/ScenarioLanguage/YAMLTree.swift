@@ -219,7 +219,12 @@ package struct YAMLTree {
         return ScenarioError(at: location(mark), "lists and maps are nested more than \(Self.nestingLimit) deep")
       }
       let words = [context?.text, problem].compactMap { $0 }.joined(separator: ", ")
-      return ScenarioError(at: location(mark), "invalid YAML: \(words)")
+      // The parser often notices the mistake only in the next line.
+      let lines = masked.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).prefix(mark.line)
+        .suffix(2)
+      let hint =
+        lines.contains { $0.contains("\u{A0}") } ? "; replace the no-break space before this with a space" : ""
+      return ScenarioError(at: location(mark), "invalid YAML: \(words)\(hint)")
     case .composer(_, let problem, let mark, _):
       if problem.contains("another document") {
         return ScenarioError(at: location(mark), "a second document begins here; expected a single document")

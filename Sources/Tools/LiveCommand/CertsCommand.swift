@@ -187,7 +187,9 @@ extension TrustBundle {
     let domain = try TrustDomain(parts[0])
     return try reading(parts[1]) { content in
       let bundle = try TrustBundle(domain, content: content)
-      _ = try Validator(trusting: [bundle], revocation: .off)
+      for (_, reason) in try Validator(trusting: [bundle], revocation: .off).skippedRoots {
+        Terminal.warnOnce("\(parts[1]): ignored a root: \(reason)")
+      }
       return bundle
     }
   }

@@ -104,6 +104,33 @@ struct BuiltInClientTests {
     #expect(try workspace.file("history.jsonl").contains("the sentinel does not know the primary 'main'"))
   }
 
+  @Test(
+    "A client follows a redirect to another server, and cannot judge one that it cannot follow",
+    arguments: [
+      ("http", "HTTP/1.1 307 Moved\r\nLocation: http://HOST:7000/\r\nContent-Length: 0\r\n\r\n", http("200 OK")),
+      ("redis", "-MOVED 1 HOST:7000\r\n", "+OK\r\n"),
+    ])
+  func redirect(client: String, redirect: String, success: String) throws {
+    let followed = try Self.workspace(client, [redirect.replacing("HOST", with: "10.0.0.1"), success])
+    let result = try followed.run("duration=1s")
+    #expect(try Self.outcomes(in: followed).first == "ok", "\(result.text)")
+
+    let lost = redirect.replacing("HOST:7000", with: client == "http" ? "elsewhere.example" : "")
+    let settle = "settle: {within: 2s, watch: 1s}\nfaults: [{at: 500ms, for: 10ms, pause: n1}]"
+    let stuck = try Self.workspace(client, Array(repeating: success, count: 5) + [lost], settle).run("duration=1s")
+    #expect(stuck.status == 2, "\(stuck.text)")
+  }
+
+  @Test("The Redis client authenticates to a sentinel that asks for it")
+  func sentinelPassword() throws {
+    let primary = "*2\r\n$2\r\nn1\r\n$4\r\n7000\r\n"
+    let responses = ["-NOAUTH Authentication required.\r\n", "+OK\r\n", primary, "+OK\r\n", "+OK\r\n", "CLOSE"]
+    let workspace = try Self.workspace("redis", responses)
+    let options = "cluster.server.client.options={port: 7000, sentinel: main, password: x}"
+    let result = try workspace.run("duration=1s", options)
+    #expect(try Self.outcomes(in: workspace).first == "ok", "\(result.text)")
+  }
+
   @Test("The etcd client does not report a timeout or a leader change as a failure")
   func etcdOutcomes() throws {
     func error(_ message: String) -> String {

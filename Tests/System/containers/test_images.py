@@ -124,11 +124,24 @@ def test_all_image_formats_give_the_same_run_and_pulled_images_are_cached(tmp_pa
                     target,
                 )
             first, output = run(tmp_path, {"image": f"{address}/musl:1"})
+            skopeo = [
+                "skopeo",
+                "--insecure-policy",
+                "copy",
+                "--dest-tls-verify=false",
+                "--dest-compress-format=zstd",
+            ]
+            succeed(*skopeo, f"oci:{tmp_path}/layout:1", f"oci:{tmp_path}/zstd:1")
+            succeed(
+                *skopeo, "--digestfile", tmp_path / "digest", f"oci:{tmp_path}/zstd:1", f"docker://{address}/new:1"
+            )
+            pinned = f"{address}/new:moved@{(tmp_path / 'digest').read_text()}"
+            assert run(tmp_path, {"image": pinned})[0]["digest"] == first["digest"]
         finally:
             registry.terminate()
     assert "say hello image 70 /srv 2 1 1 -1" in output
     assert [f"sha256:{file['sha256']}" in output for file in first["machine"]["executables"]] == [True]
-    for image in f"{address}/musl:1", "musl.tar", "./layout", "./layout:1", "oci.tar":
+    for image in f"{address}/musl:1", "musl.tar", "./layout", "./layout:1", "./zstd", "oci.tar":
         assert run(tmp_path, {"image": image})[0]["digest"] == first["digest"], image
 
 
@@ -157,6 +170,13 @@ def test_an_entrypoint_can_chown_files_and_drop_privileges(tmp_path, debian, dro
     assert run(tmp_path, server, **keys)[1].count("say redis redis refused") == 2
     server["command"] += " --appendfsync no"
     assert call(*scenario(tmp_path, server, **keys)).returncode == 1
+
+
+def test_the_root_of_a_container_can_give_a_file_to_root(tmp_path):
+    script = "touch /key; chown 999:999 /key; chown 0:0 /key; chown 0 /key; echo say done; sleep 999"
+    files = {"bin/sh": pathlib.Path("/bin/busybox").read_bytes()}
+    (tmp_path / "image.tar").write_bytes(saved(files, Entrypoint=["/bin/sh", "-ec", script], User="0"))
+    assert "say done" in run(tmp_path, {"image": "image.tar"})[1]
 
 
 def test_health_check_and_stop_signal_of_an_image(tmp_path):

@@ -9,6 +9,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import signal
 import socket
 import socketserver
 import ssl
@@ -302,9 +303,9 @@ def test_federation(serve):
 KV = "spiffe://example.org/kv"
 
 
-def start_with_svids(server, cluster):
+def start_with_svids(server, cluster, *options):
     for name in ["n1", "n2", "n3", "client"]:
-        server("entry", "create", f"{KV}/{name}", "--dns", name)
+        server("entry", "create", f"{KV}/{name}", "--dns", name, *options)
         file = cluster.directory / f"{name}.yaml"
         file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
         cluster.configure(
@@ -354,8 +355,11 @@ def test_revocation_closes_client_and_peer_connections(serve, make, transport, t
     leader, revoked, other = sorted(answers, key=lambda node: answers[node][0])
     assert answers[other][1].startswith("https://")
 
+    # A node that runs would close the connections itself.
+    cluster.processes[revoked].send_signal(signal.SIGSTOP)
     server("entry", "delete", f"{KV}/n{revoked}")
     eventually(lambda: "revoked" in cluster.log(leader))
+    cluster.processes[revoked].send_signal(signal.SIGCONT)
     connection = connect(cluster, leader, context)
     assert put(connection)[0] == 200
     cluster.stop(other)
@@ -364,6 +368,48 @@ def test_revocation_closes_client_and_peer_connections(serve, make, transport, t
     connection = connect(cluster, leader, context)
     server("entry", "delete", f"{KV}/client")
     eventually(lambda: put(connection) is None)
+
+
+def test_a_node_uses_no_svid_while_its_entry_is_deleted(serve, make, transport, tmp_path):
+    server, cluster = serve(), make(transport)
+    start_with_svids(server, cluster)
+    # This client has no CRL, as with real SPIRE.
+    context = tls_as(server, f"{KV}/client", tmp_path / "client")
+    connection = connect(cluster, 1, context)
+    assert put(connection)
+
+    server("entry", "delete", f"{KV}/n1")
+    eventually(lambda: put(connection) is None)
+    assert "credentials_withdrawn" in cluster.log(1)
+    with pytest.raises(OSError):
+        connect(cluster, 1, context)
+
+    server("entry", "create", f"{KV}/n1", "--dns", "n1")
+    eventually(lambda: "credentials_reloaded" in cluster.log(1).rpartition("credentials_withdrawn")[2])
+    assert put(connect(cluster, 1, context))
+
+
+def test_a_federated_root_with_an_unknown_key_is_skipped(serve, make, tmp_path):
+    server, cluster = serve(), make("grpc")
+    for name, curve in [("old", "P-224"), ("new", "P-256")]:
+        openssl(
+            *[
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                f"ec_paramgen_curve:{curve}",
+                "-nodes",
+                "-subj",
+                "/O=partner",
+            ],
+            *["-keyout", tmp_path / "key", "-out", tmp_path / name],
+        )
+    (tmp_path / "roots.pem").write_text((tmp_path / "old").read_text() + (tmp_path / "new").read_text())
+    server("bundle", "set", f"partner.org={tmp_path}/roots.pem")
+    start_with_svids(server, cluster, "--federates-with", "partner.org")
+    assert re.search("root_skipped.*partner.org", cluster.log(1))
 
 
 @pytest.mark.parametrize("holder", ["kv/n1", "web"])

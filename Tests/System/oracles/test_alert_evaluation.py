@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from support import faultline
+from support import faultline, succeed
 
 pytestmark = pytest.mark.integrations
 SECOND = 1e9
@@ -37,6 +37,21 @@ def test_an_alert_fires_after_its_pending_period_and_resolves_with_the_fault(tmp
 def test_an_incident_shorter_than_the_pending_period_is_missed(tmp_path):
     done = evaluate(tmp_path, [{"alert": "Down", "expr": "up == 0", "for": "6s"}])
     assert done.returncode == 0 and done.report["faults"][0]["missed"] == 1
+
+
+@pytest.mark.parametrize("is_list", [False, True])
+def test_rules_can_be_a_kubernetes_resource_and_the_report_names_the_engine(tmp_path, is_list):
+    rules = [
+        {"alert": "Down", "expr": "up == 0", "for": "2s", "annotations": {"summary": "{{ $labels.job }}: down"}}
+    ]
+    resource = {"apiVersion": "monitoring.coreos.com/v1", "kind": "PrometheusRule", "metadata": {"name": "mine"}}
+    resource["spec"] = {"groups": [{"name": "g", "partial_response_strategy": "warn", "rules": rules}]}
+    (tmp_path / "resource.yml").write_text(
+        json.dumps({"kind": "List", "items": [resource]} if is_list else resource)
+    )
+    done = faultline("alerts", tmp_path / "resource.yml", "scenarios/raft/leader-crash.yaml", "--format", "json")
+    assert done.returncode == 0 and json.loads(done.stdout) == evaluate(tmp_path, rules).report, done.stderr
+    assert f"version {json.loads(done.stdout)['engine'].split()[1]}" in succeed("promtool", "--version")
 
 
 def test_an_alert_that_also_fires_in_the_baseline_is_a_false_positive(tmp_path):

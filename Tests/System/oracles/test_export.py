@@ -65,6 +65,22 @@ def stored(directory, path):
     return [resource for line in lines(directory / SIGNALS[path][0]) for resource in line[SIGNALS[path][1]]]
 
 
+def items(resources, path):
+    """Returns each span or data point with all that surrounds it. Metrics are sent in another order than stored."""
+    if path == "/v1/traces":
+        return resources
+    found = []
+    for resource in resources:
+        (scope,) = resource["scopeMetrics"]
+        for metric in scope["metrics"]:
+            (form,) = (key for key, value in metric.items() if isinstance(value, dict))
+            rest = metric | {form: metric[form] | {"dataPoints": None}}
+            found += [[resource["resource"], scope["scope"], rest, point] for point in metric[form]["dataPoints"]]
+    return sorted(
+        found, key=lambda item: (json.dumps(item[:3]), str(item[3]["attributes"]), int(item[3]["timeUnixNano"]))
+    )
+
+
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory):
     telemetry = "telemetry={histograms: exponential, baggage: {odd: 'timeUnixNano\":\"1'}}"
@@ -80,7 +96,13 @@ def test_exported_telemetry_matches_the_run_artifacts(receiver, directory, tmp_p
     assert done.returncode == 0, done.stderr
     assert f"accepted {sum(len(spans(each)) for each in directories):,} of" in done.stderr
     for path in SIGNALS:
-        assert receiver.resources(path) == stored(directories[0], path) + stored(directories[1], path)
+        expected = stored(directories[0], path) + stored(directories[1], path)
+        assert items(receiver.resources(path), path) == items(expected, path)
+    batches = [
+        json.loads(body)["resourceMetrics"] for path, _, body, _ in receiver.requests if path == "/v1/metrics"
+    ]
+    times = [sorted(int(item[3]["timeUnixNano"]) for item in items(batch, "/v1/metrics")) for batch in batches]
+    assert len(times) > 2 and sum(times, []) == sorted(sum(times, []))
     for path, headers, body, _ in receiver.requests:
         json_format.ParseDict(to_protobuf_json(json.loads(body)), SIGNALS[path][2]())
         assert 0 < body.count(b'"startTimeUnixNano"') <= 600
@@ -105,7 +127,7 @@ def test_a_time_shift_changes_only_timestamps(receiver, directory):
     before = time.time()
     assert receiver.export(directory, "--shift-to-now").returncode == 0
     for path in SIGNALS:
-        compare(stored(directory, path), receiver.resources(path))
+        compare(items(stored(directory, path), path), items(receiver.resources(path), path))
     assert len(shifts) == 1 and before - 1 <= max(times) <= receiver.requests[0].at
 
 
@@ -148,7 +170,7 @@ def test_a_partial_success_is_reported_and_not_retried(receiver, directory, reje
         and "too old" in done.stderr
         and f"accepted {len(spans(directory)) - int(rejected):,} of" in done.stderr
     )
-    assert all(receiver.resources(path) == stored(directory, path) for path in SIGNALS)
+    assert all(items(receiver.resources(path), path) == items(stored(directory, path), path) for path in SIGNALS)
 
 
 def test_a_response_that_is_not_otlp_is_an_error(receiver, directory):

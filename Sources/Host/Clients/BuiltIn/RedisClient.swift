@@ -64,7 +64,8 @@ struct RedisClient: Store, InProcessClient {
     // A sentinel without a password rejects AUTH, so the client waits to be asked.
     if case .failure(let error) = reply, error.text.hasPrefix("NOAUTH") {
       let prefix = session.options["sentinel_password"] == nil ? "" : "sentinel_"
-      try sentinel.authenticate(user: session.options[prefix + "user"], password: session.options[prefix + "password"])
+      try sentinel.authenticate(
+        user: session.options[prefix + "user"], password: session.options[prefix + "password"])
       reply = try sentinel.reply(to: request)
     }
     let address = try reply.mapError { $0.error(keepingConnection: false) }.get()

@@ -4,6 +4,7 @@ import FaultlineObservation
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineRuntime
+import FaultlineSystem
 import FaultlineTestControl
 
 extension ServerSettings {

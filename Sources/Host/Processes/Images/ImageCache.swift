@@ -189,7 +189,8 @@ package struct ImageCache {
     // skopeo labels every Docker-format layer as gzip, and umoci cannot read zstd, so all layers become gzip.
     _ = try tool(
       "skopeo", "--insecure-policy=\(!CommandResolver.exists("/etc/containers/policy.json"))", "--tmpdir", work,
-      "copy", "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", "--dest-compress-format=gzip", "--dest-compress-level=1", address,
+      "copy", "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", "--dest-compress-format=gzip",
+      "--dest-compress-level=1", address,
       "oci:\(work)/layout:image")
     // Append a newline, because only complete output lines are read.
     return try tool(

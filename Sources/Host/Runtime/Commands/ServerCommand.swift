@@ -127,7 +127,7 @@ package struct Placeholders: Sendable {
 
   package var texts: Format<[String: String]> {
     Format.texts.checked { texts, field throws(ScenarioError) in
-      for (name, text) in texts.sorted(by: { $0.key < $1.key }) { try check(text, field.inner(name) ?? field) }
+      for (name, entry) in field.entries ?? [] { try check(texts[name] ?? "", entry) }
     }
   }
 

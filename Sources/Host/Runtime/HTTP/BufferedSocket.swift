@@ -29,7 +29,8 @@ package struct BufferedSocket {
   /// Throws if the socket has stopped receiving because a message is too large, which is not the peer's fault.
   package func checkLimit() throws(ProcessFailure) {
     guard isOverfull else { return }
-    throw ProcessFailure(limit: "the size of a message", "received more than \(Self.maxBytes >> 20) MiB in one message")
+    throw ProcessFailure(
+      limit: "the size of a message", "received more than \(Self.maxBytes >> 20) MiB in one message")
   }
 
   /// Queues bytes for the next `transfer`.

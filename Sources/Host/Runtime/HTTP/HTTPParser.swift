@@ -29,7 +29,9 @@ package struct HTTPParser {
     return nil
   }
 
-  private static func take<Item>(_ parse: (inout BufferedSocket.Input) -> Item?, from input: inout BufferedSocket.Input)
+  private static func take<Item>(
+    _ parse: (inout BufferedSocket.Input) -> Item?, from input: inout BufferedSocket.Input
+  )
     -> Item?
   {
     var rest = input

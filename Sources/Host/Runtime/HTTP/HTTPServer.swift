@@ -88,7 +88,8 @@ package final class HTTPServer {
     }
   }
 
-  private func serve(_ client: inout Client, on host: HostContext, _ handle: (HTTPExchange) throws -> Void) rethrows {
+  private func serve(_ client: inout Client, on host: HostContext, _ handle: (HTTPExchange) throws -> Void) rethrows
+  {
     while true {
       if let exchange = client.unanswered {
         guard let (status, type, body) = exchange.response else { return }

@@ -1,7 +1,7 @@
 import ArgumentParser
 import FaultlineConfiguration
-import FaultlineDataFiles
 import FaultlineConsole
+import FaultlineDataFiles
 import FaultlineSystem
 import Foundation
 

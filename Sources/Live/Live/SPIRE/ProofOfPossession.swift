@@ -32,7 +32,8 @@ struct ProofOfPossession: Codable {
     }
     var response = Signature()
     let nonces = challenge + response.nonce
-    let signed = try hash == "sha384" ? key.key.signature(for: SHA384.hash(data: nonces)) : key.key.signature(for: nonces)
+    let signed =
+      try hash == "sha384" ? key.key.signature(for: SHA384.hash(data: nonces)) : key.key.signature(for: nonces)
     let numbers = signed.rawRepresentation
     response.r = numbers.prefix(32)
     response.s = numbers.suffix(32)

@@ -51,7 +51,10 @@ public final class WorkloadClient: Sendable {
         throw RPCError(code: .permissionDenied, message: "the Workload API response has no SVID")
       }
       let svids = try Self.readable(response.svids) {
-        (X509Identity(try X509SVID(unverified: PEM.decode(Array($0.x509Svid))), key: Array($0.x509SvidKey)), $0.bundle)
+        (
+          X509Identity(try X509SVID(unverified: PEM.decode(Array($0.x509Svid))), key: Array($0.x509SvidKey)),
+          $0.bundle
+        )
       }
       let own = svids.map { ("\($0.svid.id.trustDomain.id)", $1) }
       return X509Context(

@@ -190,7 +190,8 @@ package struct AlertReport: Encodable {
     if faults_without_effect > 0 {
       lines.append("Not counted: \(HumanFormat.count(UInt64(faults_without_effect), "fault")) with no effect.")
     }
-    return (lines + ["Evaluated by \(engine). Parentheses show 95 % confidence intervals.\n"]).joined(separator: "\n")
+    return (lines + ["Evaluated by \(engine). Parentheses show 95 % confidence intervals.\n"]).joined(
+      separator: "\n")
   }
 
   private static func share(_ share: Estimate) -> String {

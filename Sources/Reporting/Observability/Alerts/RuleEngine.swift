@@ -40,7 +40,10 @@ package struct RuleEngine: Sendable {
         ["check", "rules", "--lint=none", "\($0)/rules.yml"]
       }
       guard check.status == 0 else {
-        throw CommandError(.badInput, "\(path): \(Self.errorMessage(in: check.output))")
+        let message = Self.errorMessage(in: check.output)
+        // A position in an extracted part would be wrong for the user's file.
+        throw CommandError(
+          .badInput, "\(path): \(part == text ? message : message.replacing(/^\d+:\d+:\s/, with: ""))")
       }
     }
     rules = try RuleSet(text, file: path, shortenedBy: divisor)

@@ -58,7 +58,8 @@ package struct RuleSet: Sendable {
   /// - Parameter divisor: the factor by which to divide all durations in the rules.
   package init(_ text: String, file: String, shortenedBy divisor: Int64 = 1) throws {
     let root = try Self.root(of: text, file: file)
-    for group in (try Self.specs(in: root) ?? [root].compactMap(\.self)).flatMap({ Self.list($0.inner("groups")) }) {
+    for group in (try Self.specs(in: root) ?? [root].compactMap(\.self)).flatMap({ Self.list($0.inner("groups")) })
+    {
       if let field = group.inner("query_offset") ?? group.inner("limit") {
         throw field.keyError("this key is not supported in an alert evaluation; remove it")
       }

@@ -1,4 +1,4 @@
-import FaultlinePrimitives
+import FaultlineOutcomes
 
 /// The data points of metrics files in time order. A file lists them series by series, but Prometheus rejects a request
 /// that goes back in time for a resource, or that is an hour older than its newest sample.
@@ -47,7 +47,9 @@ struct MetricPoints {
 
   /// Calls `send` with the resources of each batch, and the number of its data points.
   func forEachBatch(size: Int, _ send: ([Bytes], Int) throws -> Void) rethrows {
-    let points = lines.indices.flatMap { line in lines[line].points.map { (line: line, time: $0.time, json: $0.json) } }
+    let points = lines.indices.flatMap { line in
+      lines[line].points.map { (line: line, time: $0.time, json: $0.json) }
+    }
     let ordered = points.grouped(by: \.time).sorted { $0.key < $1.key }.flatMap(\.elements)
     for start in stride(from: 0, to: ordered.count, by: size) {
       let batch = ordered[start...].prefix(size)

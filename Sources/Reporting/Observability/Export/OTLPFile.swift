@@ -61,7 +61,9 @@ package struct OTLPFile {
   /// - Parameters:
   ///   - size: the maximum number of items per batch. A single line of spans that exceeds it is not split.
   ///   - shift: the offset in nanoseconds to add to every timestamp.
-  package static func forEachBatch(of files: [OTLPFile], size: Int, shift: Int64, _ send: (Batch) throws -> Void) rethrows {
+  package static func forEachBatch(of files: [OTLPFile], size: Int, shift: Int64, _ send: (Batch) throws -> Void)
+    rethrows
+  {
     guard let signal = files.first?.signal else { return }
     func sendResources(_ resources: [ArraySlice<UInt8>], items: Int) throws {
       let bytes = signal.opening + resources.joined(separator: ",".utf8) + closing
@@ -96,7 +98,9 @@ package struct OTLPFile {
   }
 
   /// Returns the byte range and value of each timestamp in a line. A non-numeric timestamp yields 0.
-  static func times(in line: ArraySlice<UInt8>, after key: String = #"UnixNano":""#) -> [(range: Range<Int>, value: Int64)] {
+  static func times(in line: ArraySlice<UInt8>, after key: String = #"UnixNano":""#) -> [(
+    range: Range<Int>, value: Int64
+  )] {
     ends(of: key, in: line).map { start in
       let digits = line[start...].prefix { $0 != UInt8(ascii: "\"") }
       return (digits.indices, Int64(String(decoding: digits, as: UTF8.self)) ?? 0)

@@ -212,7 +212,8 @@ struct HostedProcessTests {
     .filter { !(335..<424).contains($0.number) && $0.number <= 450 }
     #expect(calls.count == 362)
     for call in calls { #expect(VirtualMachine.name(ofCall: call.number) == call.name) }
-    #expect((Int32(0)..<1_000).count { VirtualMachine.name(ofCall: $0) != nil } == 362)
+    #expect((Int32(0)...450).count { VirtualMachine.name(ofCall: $0) != nil } == 362)
+    #expect([452, 469].map(VirtualMachine.name) == ["fchmodat2", "file_setattr"])
   }
 
   @Test(

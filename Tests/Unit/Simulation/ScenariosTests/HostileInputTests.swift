@@ -73,7 +73,7 @@ import Testing
     #expect(
       missing?.description == "\(directory.path)/none.yaml:1:1: cannot open the file: No such file or directory")
     let error = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: directory.path) }
-    #expect(error?.description == "\(directory.path):1:1: this is a directory; expected a scenario file")
+    #expect(error?.description == "\(directory.path):1:1: this is a directory; expected a file")
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: "") }
   }
 

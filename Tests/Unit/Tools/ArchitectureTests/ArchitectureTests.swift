@@ -26,7 +26,8 @@ struct ArchitectureTests {
   /// The modules that a simulation runs, except those that need the operating system.
   static let pure = modules.prefix { !$0.hasPrefix("Reporting/") }.filter {
     ![
-      "Base/System", "Base/DataFiles", "Protocols/Certificates", "Protocols/Policies", "Simulation/ScenarioLanguage", "Checking/Run",
+      "Base/System", "Base/DataFiles", "Protocols/Certificates", "Protocols/Policies",
+      "Simulation/ScenarioLanguage", "Checking/Run",
       "Checking/HistoryChecking", "Host/Processes", "Host/Compose",
     ].contains($0)
   }
