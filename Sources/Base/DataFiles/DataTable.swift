@@ -33,7 +33,8 @@ package struct DataTable {
   /// - Parameter usableCells: counts the cells of a row that the reader can use; 0 for a title or a header.
   package init(_ data: DataText, usableCells: ([String]) -> Int) throws(ScenarioError) {
     self.data = data
-    let lines = try data.source.text().split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map {
+    let lines = try data.source.text().split(omittingEmptySubsequences: false, whereSeparator: { $0.isNewline }).map
+    {
       Self.isComment($0) ? "" : $0
     }
     let sample = Array(lines.lazy.filter { !$0.isEmpty }.prefix(Self.sampleSize))

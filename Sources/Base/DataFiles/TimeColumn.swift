@@ -19,12 +19,12 @@ package enum TimeColumn {
   private static let dateStyles: [Date.ISO8601FormatStyle] = {
     let day = Date.ISO8601FormatStyle().year().month().day()
     let times = [false, true].map { day.time(includingFractionalSeconds: $0) }
-    return times.map { $0.timeZone(separator: .colon) } + times + [day]
+    return times + times.map { $0.timeZone(separator: .colon) } + [day]
   }()
 
   /// Parses an ISO 8601 date, in UTC unless it has an offset. It may have slashes, and a space instead of the `T`.
   private static func date(_ cell: String) -> Date? {
-    var text = cell.replacingBytes(of: " ", with: "T").replacingBytes(of: "/", with: "-")
+    var text = cell.replacingOccurrences(of: " ", with: "T").replacingOccurrences(of: "/", with: "-")
     if text.utf8.count == "2026-04-10T12:30".utf8.count { text += ":00" }
     guard text.utf8.firstIndex(of: UInt8(ascii: "-")) == text.utf8.dropFirst(4).startIndex else { return nil }
     for style in dateStyles {

@@ -95,7 +95,9 @@ struct TrafficTrace: Hashable, Sendable {
       throw data.error(
         line: row.line, "found the time \(row[time]); expected a time later than the previous line's")
     }
-    rows = zip(seconds, rates).map(Row.init)
+    let isPerUnit = table.isColumn(rate, namedAnyOf: ["per"]) || table.header.contains { $0[rate].contains("/") }
+    let scale = isPerUnit ? TimeColumn.unit(of: rate, in: table) ?? 1 : 1
+    rows = zip(seconds, rates).map { Row(second: $0, rate: min($1 * scale, Self.maxRate)) }
   }
 
   private mutating func readIntervals(_ table: DataTable, _ column: Int, _ data: DataText) throws(ScenarioError) {

@@ -268,7 +268,8 @@ struct FindingTests {
     try FileManager.default.createDirectory(
       atPath: "\(project.directory)/findings.yaml", withIntermediateDirectories: false)
     let result = try Tool.run("hunt", "store.yaml", "--runs", "1", in: project.directory)
-    #expect(result.status == 65 && result.errors.contains("findings.yaml: cannot be read"), "\(result.text)")
+    #expect(
+      result.status == 65 && result.errors.contains("findings.yaml:1:1: this is a directory"), "\(result.text)")
   }
 
   @Test("A hunt waits while another command updates the findings file, and keeps its entries")

@@ -13,7 +13,7 @@ duration: 3s
 cluster: {nodes: 4, program: mesh, mesh: {topology: ring, requests: 50/s}}
 expect: [safety]
 """
-TRACE, TOPOLOGY = "traffic={trace: {file: %s}}", "topology={file: %s}"
+TRACE, TOPOLOGY = ".traffic={trace: {file: %s}}", ".topology={file: %s}"
 RATES = ["10.5", "90", "30"]
 EDGES = [("a", "b", 3), ("b", "c", 12), ("c", "a", 26), ("c", "d", 10)]
 
@@ -23,7 +23,7 @@ def run(tmp_path):
     def run(setting, text):
         (tmp_path / "mesh.yaml").write_text(SCENARIO)
         (tmp_path / "data").write_bytes(text.encode() if isinstance(text, str) else text)
-        options = ["--set", "cluster.mesh." + setting % (tmp_path / "data"), "--artifacts=none", "--format=json"]
+        options = ["--set", "cluster.mesh" + setting % (tmp_path / "data"), "--artifacts=none", "--format=json"]
         done = faultline("run", tmp_path / "mesh.yaml", "--quiet", *options)
         done.digest = json.loads(done.stdout)["digest"] if done.stdout else None
         return done
@@ -70,6 +70,12 @@ def test_the_form_of_a_trace_does_not_change_the_run(run, form):
     done = run(TRACE, text)
     assert done.digest and done.digest == run(TRACE, trace(SECONDS)).digest, done.stderr
     assert warning in done.stderr if warning else not done.stderr
+
+
+def test_a_rate_can_be_per_minute(run):
+    setting = "={topology: ring, traffic: {trace: {file: %s}}}"
+    per_minute = run(setting, trace(SECONDS, header="time,req/min\n", rates=[600, 6000, 1200]))
+    assert per_minute.digest and per_minute.digest == run(setting, trace(SECONDS, rates=[10, 100, 20])).digest
 
 
 SAME_TOPOLOGIES = {
