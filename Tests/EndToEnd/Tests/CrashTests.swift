@@ -240,7 +240,7 @@ struct CrashTests {
   func slowDisk() throws {
     let settings = [
       "cluster.server.environment.DEFECT=new-folder-not-synced", "cluster.server.environment.TWIN=twin",
-      "disks.sync=1400us..5600us", "faults=[{at: 100ms, for: 2ms, power: n1}]", "settle.within=40s",
+      "disks.sync=1400us..5600us", "faults=[{at: 100ms, for: 2ms, power: n1}]", "settle={within: 40s, watch: 30s}",
     ]
     // With this seed, a few reads time out, while only writes do in the baseline run.
     let command = ["run", try #require(Self.stores) + "/general.yaml", "--seed", "7", "--artifacts", "none"]

@@ -128,7 +128,7 @@ struct LineClientTests {
       ),
       (
         "bank", "{builtin: redis, options: {prot: 1}}", "[safety]",
-        "the client has no such option; expected port, lease, user, password or sentinel"
+        "the client has no such option; expected port, lease, user, password, sentinel,"
       ),
       ("bank", "{builtin: postgres, options: {isolation: serialisable}}", "[safety]", "expected read uncommitted"),
       ("bank", "{builtin: postgres, options: {rollback_every: 0}}", "[safety]", "rollback_every"),

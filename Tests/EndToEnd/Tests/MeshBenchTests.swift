@@ -215,7 +215,7 @@ struct MeshBenchTests {
         ".topology={file: data}", graphML.replacing("target=\"1\"", with: "target=\"9\""),
         "data:4:1: found an edge with the endpoint '9'"
       ),
-      (".topology={file: data}", String(graphML.dropLast(10)), "data:10:1: found the end of the file"),
+      (".topology={file: data}", String(graphML.dropLast(10)), "data:10:1: invalid XML: the file ends too early"),
       (".topology={file: other}", "", "other: cannot open the file"),
     ])
   func badFile(setting: String, text: String, words: String) throws {

@@ -19,6 +19,8 @@ cluster:
 network: {latency: 100us..500us}
 disks: {filesystem: posix}
 workload: {type: own, clients: 3}
+# The clients hardly pause, so one second has hundreds of operations.
+settle: {watch: 1s}
 faults:
   - every: 20ms..50ms
     between: [10ms, 460ms]

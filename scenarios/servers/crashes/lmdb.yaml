@@ -14,4 +14,6 @@ cluster:
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
 disks: {filesystem: posix}
 workload: {type: own, clients: 1}
+# The clients hardly pause, so one second has hundreds of operations.
+settle: {watch: 1s}
 expect: [safety, linearizable]
