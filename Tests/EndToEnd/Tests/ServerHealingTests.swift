@@ -89,7 +89,7 @@ struct ServerHealingTests {
     "An order reaches neither a partitioned node nor a retired one", .slow,
     arguments: ["partition: {from: manager, to: n2}", "retire: n2"])
   func unreachable(fault: String) throws {
-    _ = try workspace.run("faults=[{at: 1s, for: 8s, \(fault)}]")
+    _ = try workspace.run("faults=[{at: 1s, for: 8s, \(fault)}]", "settle.watch=1s")
     #expect(try workspace.log("failed restart n2: n2 is unreachable").count == 1)
   }
 

@@ -17,6 +17,7 @@ import subprocess
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 import pytest
@@ -24,6 +25,7 @@ import spiffe
 from clusters import background, command, eventually, free_port
 from cryptography.hazmat.primitives import serialization
 from pki import API, Party, openssl, pem
+from spiffe._proto import workload_pb2
 from support import FAULTLINE, LIVE, ROOT
 
 pytestmark = pytest.mark.live
@@ -303,13 +305,13 @@ def test_federation(serve):
 KV = "spiffe://example.org/kv"
 
 
-def start_with_svids(server, cluster, *options):
+def start_with_svids(server, cluster, endpoint=None):
     for name in ["n1", "n2", "n3", "client"]:
-        server("entry", "create", f"{KV}/{name}", "--dns", name, *options)
+        server("entry", "create", f"{KV}/{name}", "--dns", name)
         file = cluster.directory / f"{name}.yaml"
         file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
         cluster.configure(
-            name, spiffe={"endpoint": server.socket, "nodes": KV, "id": f"{KV}/client"}, clients=[f"{KV}/client"]
+            name, spiffe={"endpoint": endpoint or server.socket, "nodes": KV, "id": f"{KV}/client"}, clients=[f"{KV}/client"]
         )
     for node in (3, 2, 1):
         cluster.processes[node] = background(
@@ -391,24 +393,26 @@ def test_a_node_uses_no_svid_while_its_entry_is_deleted(serve, make, transport, 
 
 def test_a_federated_root_with_an_unknown_key_is_skipped(serve, make, tmp_path):
     server, cluster = serve(), make("grpc")
-    for name, curve in [("old", "P-224"), ("new", "P-256")]:
-        openssl(
-            *[
-                "req",
-                "-x509",
-                "-newkey",
-                "ec",
-                "-pkeyopt",
-                f"ec_paramgen_curve:{curve}",
-                "-nodes",
-                "-subj",
-                "/O=partner",
-            ],
-            *["-keyout", tmp_path / "key", "-out", tmp_path / name],
-        )
-    (tmp_path / "roots.pem").write_text((tmp_path / "old").read_text() + (tmp_path / "new").read_text())
-    server("bundle", "set", f"partner.org={tmp_path}/roots.pem")
-    start_with_svids(server, cluster, "--federates-with", "partner.org")
+    options = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-224", "-nodes", "-subj", "/O=partner"]
+    openssl("req", "-x509", *options, "-keyout", tmp_path / "key", "-outform", "DER", "-out", tmp_path / "root")
+    roots = {"spiffe://partner.org": (tmp_path / "root").read_bytes(), "spiffe://damaged.org": b"damaged"}
+    # Concatenated messages are merged. The embedded server would not accept these bundles.
+    addition = workload_pb2.X509SVIDResponse(federated_bundles=roots).SerializeToString()
+
+    def relay(request, context):
+        with grpc.insecure_channel(server.socket, [("grpc.default_authority", "localhost")]) as channel:
+            call = channel.unary_stream("/SpiffeWorkloadAPI/FetchX509SVID")(request, metadata=[HEADER])
+            context.add_callback(call.cancel)
+            yield from (response + addition for response in call)
+
+    methods = {"FetchX509SVID": grpc.unary_stream_rpc_method_handler(relay)}
+    agent = grpc.server(ThreadPoolExecutor(16), [grpc.method_handlers_generic_handler("SpiffeWorkloadAPI", methods)])
+    endpoint = f"tcp://127.0.0.1:{agent.add_insecure_port('127.0.0.1:0')}"
+    agent.start()
+    try:
+        start_with_svids(server, cluster, endpoint)
+    finally:
+        agent.stop(0)
     assert re.search("root_skipped.*partner.org", cluster.log(1))
 
 
