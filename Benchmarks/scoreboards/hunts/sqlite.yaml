@@ -12,6 +12,7 @@ cluster:
     command: [/usr/bin/python3, -S, /scenario/engines.py, sqlite]
     environment: {IP: '${ip}', PATIENT: yes, PRAGMAS: pragma journal_mode = delete}
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
+settle: {watch: 1s}
 workload: {type: own, clients: 1}
 expect: [safety, linearizable]
 sweep:

@@ -53,23 +53,19 @@ struct BaselineComparison {
       return
     }
 
-    var tried: [Baseline] = []
-    while recovery.mayBeOrdinary, lasts(recovery, until: tried.isEmpty ? first : max(first, period.endOfPatience)) {
-      let next = tried.isEmpty ? Baseline() : closestBaseline
-      // Once a baseline has explained the frequent errors, the remaining ones may call for a longer one.
-      guard !tried.contains(where: { $0.keepsSpeeds && $0.length >= next.length }) else { return }
-      tried.append(next)
-      guard let behavior = behavior(in: next) else { continue }
+    for isClosest in [false, true] {
+      guard recovery.mayBeOrdinary, lasts(recovery, until: isClosest ? max(first, period.endOfPatience) : first)
+      else {
+        return
+      }
+      guard let behavior = baseline(closest: isClosest) else { continue }
       (recovery, baselineLevel, unserved) = (judged(by: behavior.level), behavior.level, behavior.unserved)
     }
   }
 
-  /// Returns the shared or the closest baseline.
-  func baseline(closest: Bool) -> BaselineBehavior? { behavior(in: closest ? closestBaseline : Baseline()) }
-
-  /// The level of the result also accepts what the run did before its first fault.
-  private func behavior(in baseline: Baseline) -> BaselineBehavior? {
-    guard var behavior = baselines[baseline] else { return nil }
+  /// Returns the shared or the closest baseline, whose level also accepts what the run did before its first fault.
+  func baseline(closest: Bool) -> BaselineBehavior? {
+    guard var behavior = baselines[closest ? closestBaseline : Baseline()] else { return nil }
     if let own { behavior.level.quality = behavior.level.quality?.widened(to: own) }
     return behavior
   }

@@ -22,7 +22,7 @@ extension Scenario {
     func simulate<S: ProgramSettings>(_ program: S) -> Visitor.Outcome {
       var simulation = program.simulation(
         of: self, seed: seed, telemetry, digests: digests, eventRecording: eventRecording)
-      (simulation.plan.system as? any BaselineConsumer)?.use(runner.baselines(of: self))
+      (simulation.plan.system as? any BaselineConsumer)?.use(runner.baselines(of: self, seed: seed))
       return visitor.visit(&simulation)
     }
     return simulate(cluster.program.settings)

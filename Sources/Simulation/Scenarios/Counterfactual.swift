@@ -25,7 +25,7 @@ package enum Counterfactual: Hashable, Sendable {
   package func applied(to original: Scenario, seed: UInt64) -> (scenario: Scenario, seed: UInt64)? {
     var scenario: Scenario? = original
     switch self {
-    case .baseline(let baseline): return baseline.scenario(for: original).map { ($0, $0.seed) }
+    case .baseline(let baseline): return baseline.scenario(for: original, seed: seed).map { ($0, $0.seed) }
     case .otherSeed(let offset): return (original, seed &+ offset)
     case .withoutFaults(let keepsActions): scenario = original.withoutFaults(keepsActions: keepsActions)
     case .withoutLoop(_, let keepsFaults):
@@ -46,15 +46,16 @@ package enum Counterfactual: Hashable, Sendable {
   }
 }
 
-/// A run of real programs without faults. It has a fixed seed and one of few lengths, so that runs can share it.
+/// A run of real programs without faults. It has one of few lengths, so that runs can share it.
 package struct Baseline: Hashable, Sendable {
-  private static let seed: UInt64 = 1
+  private static let sharedSeed: UInt64 = 1
   private static let minLength: Nanoseconds = .seconds(16)
 
   package let length: Nanoseconds
   /// Actions may submit the work that a node waits for. But a reload can also break a system, as a crash can.
   package let keepsActions: Bool
-  /// If false, the network and the disks have their default speeds, so that all runs of a hunt share the baseline.
+  /// Whether the speeds of the network and the disks are kept, and the seed, which draws the CPUs and the thread
+  /// scheduling. If not, all runs of a hunt share the baseline.
   package let keepsSpeeds: Bool
 
   package init(lasting wanted: Nanoseconds = .zero, keepsActions: Bool = false, keepsSpeeds: Bool = false) {
@@ -66,10 +67,11 @@ package struct Baseline: Hashable, Sendable {
   }
 
   /// Returns nil if the baseline keeps actions, and the scenario has no other faults.
-  package func scenario(for original: Scenario) -> Scenario? {
+  package func scenario(for original: Scenario, seed: UInt64) -> Scenario? {
     guard var scenario = original.withoutFaults(keepsActions: keepsActions) else { return nil }
     let end = Instant.zero + length
-    (scenario.seed, scenario.duration, scenario.healAt, scenario.heals) = (Self.seed, length, end, .all)
+    scenario.seed = keepsSpeeds ? seed : Self.sharedSeed
+    (scenario.duration, scenario.healAt, scenario.heals) = (length, end, .all)
     scenario.workload?.stop = end
     scenario.workload?.only = nil
     scenario.workload?.finalReads = nil

@@ -311,7 +311,9 @@ def start_with_svids(server, cluster, endpoint=None):
         file = cluster.directory / f"{name}.yaml"
         file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
         cluster.configure(
-            name, spiffe={"endpoint": endpoint or server.socket, "nodes": KV, "id": f"{KV}/client"}, clients=[f"{KV}/client"]
+            name,
+            spiffe={"endpoint": endpoint or server.socket, "nodes": KV, "id": f"{KV}/client"},
+            clients=[f"{KV}/client"],
         )
     for node in (3, 2, 1):
         cluster.processes[node] = background(
@@ -406,7 +408,9 @@ def test_a_federated_root_with_an_unknown_key_is_skipped(serve, make, tmp_path):
             yield from (response + addition for response in call)
 
     methods = {"FetchX509SVID": grpc.unary_stream_rpc_method_handler(relay)}
-    agent = grpc.server(ThreadPoolExecutor(16), [grpc.method_handlers_generic_handler("SpiffeWorkloadAPI", methods)])
+    agent = grpc.server(
+        ThreadPoolExecutor(16), [grpc.method_handlers_generic_handler("SpiffeWorkloadAPI", methods)]
+    )
     endpoint = f"tcp://127.0.0.1:{agent.add_insecure_port('127.0.0.1:0')}"
     agent.start()
     try:

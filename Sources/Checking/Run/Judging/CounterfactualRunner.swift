@@ -43,7 +43,7 @@ package final class CounterfactualRunner: Counterfactuals {
   package func facts(of counterfactual: Counterfactual, _ scenario: Scenario, seed: UInt64) throws(Interrupted)
     -> RunFacts?
   {
-    if case .baseline(let baseline) = counterfactual { return try run(baseline, of: scenario)?.facts }
+    if case .baseline(let baseline) = counterfactual { return try run(baseline, of: scenario, seed: seed)?.facts }
     guard let (other, seed) = counterfactual.applied(to: scenario, seed: seed) else { return nil }
     let key = Key(scenario: other, seed: seed, counterfactual: counterfactual)
     if let facts = known[key] { return facts }
@@ -57,8 +57,8 @@ package final class CounterfactualRunner: Counterfactuals {
     return facts
   }
 
-  package func behavior(in baseline: Baseline, of scenario: Scenario) -> BaselineBehavior? {
-    (try? run(baseline, of: scenario))?.behavior
+  package func behavior(in baseline: Baseline, of scenario: Scenario, seed: UInt64) -> BaselineBehavior? {
+    (try? run(baseline, of: scenario, seed: seed))?.behavior
   }
 
   package func quorumLoss(in run: RunFacts, during period: ClosedRange<Instant>) throws(Interrupted) -> String? {
@@ -68,8 +68,8 @@ package final class CounterfactualRunner: Counterfactuals {
     return try scenario.simulate(seed: run.seed, digests: false, runner: self, for: replay).get()
   }
 
-  private func run(_ baseline: Baseline, of original: Scenario) throws(Interrupted) -> BaselineRun? {
-    guard let scenario = baseline.scenario(for: original) else { return nil }
+  private func run(_ baseline: Baseline, of original: Scenario, seed: UInt64) throws(Interrupted) -> BaselineRun? {
+    guard let scenario = baseline.scenario(for: original, seed: seed) else { return nil }
     var found = Self.sharedBaselines.withLock { $0.first { $0.facts.scenario == scenario } }
     if found == nil {
       let visitor = Recorder(
@@ -83,7 +83,8 @@ package final class CounterfactualRunner: Counterfactuals {
       all = all.filter { $0.facts.scenario != scenario }.suffix(Self.maxSharedBaselines - 1) + [found]
     }
 
-    let isShared = Baseline(lasting: baseline.length).scenario(for: scenario)?.hasSpeeds(of: scenario) == true
+    let isShared =
+      Baseline(lasting: baseline.length).scenario(for: scenario, seed: seed)?.hasSpeeds(of: scenario) == true
     if !isShared, chargedBaselines.insert(scenario).inserted {
       cost += CostLimit.cost(events: found.facts.events, found.facts.usage)
     }
@@ -117,5 +118,7 @@ package final class CounterfactualRunner: Counterfactuals {
 }
 
 extension Scenario {
-  fileprivate func hasSpeeds(of other: Scenario) -> Bool { network == other.network && disks == other.disks }
+  fileprivate func hasSpeeds(of other: Scenario) -> Bool {
+    network == other.network && disks == other.disks && seed == other.seed
+  }
 }

@@ -7,7 +7,7 @@ package protocol Counterfactuals: AnyObject {
   /// Returns nil if the scenario has no such counterfactual.
   func facts(of counterfactual: Counterfactual, _ scenario: Scenario, seed: UInt64) throws(Interrupted) -> RunFacts?
   /// Returns nil if the scenario has no such baseline, or if its run did not complete.
-  func behavior(in baseline: Baseline, of scenario: Scenario) -> BaselineBehavior?
+  func behavior(in baseline: Baseline, of scenario: Scenario, seed: UInt64) -> BaselineBehavior?
   /// Returns why a simulated cluster had no quorum at any time of `period`; nil if it had one.
   func quorumLoss(in run: RunFacts, during period: ClosedRange<Instant>) throws(Interrupted) -> String?
 }
@@ -17,13 +17,16 @@ extension Counterfactuals {
     run.isReplayable ? try facts(of: counterfactual, run.scenario, seed: run.seed) : nil
   }
 
-  func baselines(of scenario: Scenario) -> Baselines { Baselines { self.behavior(in: $0, of: scenario) } }
+  func baselines(of scenario: Scenario, seed: UInt64) -> Baselines {
+    Baselines { self.behavior(in: $0, of: scenario, seed: seed) }
+  }
 
   /// Returns how the programs of a baseline run behave; nil if it did not complete.
   package func behavior(in run: RunFacts) -> BaselineBehavior? {
     run.processes.flatMap {
       BaselineBehavior(
-        run.scenario, $0, run.recording.history, end: run.end, baselines: baselines(of: run.scenario))
+        run.scenario, $0, run.recording.history, end: run.end,
+        baselines: baselines(of: run.scenario, seed: run.seed))
     }
   }
 }

@@ -47,6 +47,8 @@ struct RecoveryAssessment {
 extension Settlement {
   fileprivate init?(_ facts: RunFacts, _ counterfactuals: any Counterfactuals) {
     guard let report = facts.processes else { return nil }
-    self.init(facts.scenario, report, facts.recording.history, counterfactuals.baselines(of: facts.scenario))
+    self.init(
+      facts.scenario, report, facts.recording.history,
+      counterfactuals.baselines(of: facts.scenario, seed: facts.seed))
   }
 }

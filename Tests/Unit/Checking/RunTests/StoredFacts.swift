@@ -108,8 +108,8 @@ final class StoredCounterfactuals: Counterfactuals {
     return runs[key]?.facts(of: other, seed: otherSeed)
   }
 
-  func behavior(in baseline: Baseline, of scenario: Scenario) -> BaselineBehavior? {
-    (try? facts(of: .baseline(baseline), scenario, seed: scenario.seed)).flatMap(behavior(in:))
+  func behavior(in baseline: Baseline, of scenario: Scenario, seed: UInt64) -> BaselineBehavior? {
+    (try? facts(of: .baseline(baseline), scenario, seed: seed)).flatMap(behavior(in:))
   }
 
   /// Real programs have no model of their quorum.
