@@ -54,7 +54,7 @@ struct TrafficTrace: Hashable, Sendable {
   private static func columns(of table: DataTable, _ data: DataText) throws(ScenarioError) -> (
     time: Int, rate: Int?
   ) {
-    let sample = table.rows.prefix(3)
+    let sample = table.rows.prefix(2)
     let width = (table.header + sample).map(\.cells.count).max() ?? 0
     func isDate(_ column: Int) -> Bool { sample.contains { TimeColumn.looksLikeDate($0[column]) } }
     func isRate(_ column: Int) -> Bool { table.isColumn(column, namedAnyOf: rateNames) && !isDate(column) }
@@ -102,6 +102,10 @@ struct TrafficTrace: Hashable, Sendable {
 
   private mutating func readIntervals(_ table: DataTable, _ column: Int, _ data: DataText) throws(ScenarioError) {
     let expected = "the seconds since the previous request, 0 or more, and at most 1e9 in total"
+    // The file may be a trace of rates whose first rates are missing.
+    if let row = table.rows.first(where: { $0.cells.count > 1 && Self.usableCells($0.cells) > 1 }) {
+      throw data.error(line: row.line, "found a second number; expected only one, as in the first rows")
+    }
     let perSecond = TimeColumn.unit(of: column, in: table) ?? 1
     var total = 0.0
     for (row, interval) in zip(table.rows, try table.numbers(in: column, 0...Self.maxSeconds, expected)) {

@@ -117,6 +117,7 @@ ERRORS = [
     (TRACE, "time,rps\n0,1\n#DIV/0!,2\n3,4\n", "data:3:1: found '#DIV/0!'"),
     (TRACE, "0,n/a\n1,2\n2,3\n", "data:1:1: found 'n/a'"),
     (TRACE, "time,rps\n0,\n1,\n", "found nothing in column 2"),
+    (TRACE, "0,\n1,\n2,\n3,50\n", ":4:1: found a second number"),
     (TRACE, "delay\n#N/A\n0.5\n", "data:2:1: found '#N/A'"),
     (TRACE, "rps\n5\n6\n", "found one column"),
     (TRACE, 'time,rps\n0,"1,050"\n1,2\n', "without a thousands separator"),
