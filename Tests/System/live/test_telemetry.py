@@ -1,6 +1,8 @@
 """OTLP over each transport, decoded by the official protobufs."""
 
+import collections
 import concurrent.futures
+import copy
 import gzip
 import http.server
 import json
@@ -87,6 +89,20 @@ def receiver(request):
             server.shutdown()
 
 
+def data_points(request):
+    """Each point's time, and the point with all that describes it, regardless of how the points are grouped."""
+    for resource in request.resource_metrics:
+        for scope in resource.scope_metrics:
+            for metric in scope.metrics:
+                kind = metric.WhichOneof("data")
+                empty = copy.deepcopy(metric)
+                getattr(empty, kind).ClearField("data_points")
+                context = [resource.schema_url, scope.schema_url]
+                context += [part.SerializeToString() for part in (resource.resource, scope.scope, empty)]
+                for point in getattr(metric, kind).data_points:
+                    yield point.time_unix_nano, *context, point.SerializeToString()
+
+
 def test_exported_telemetry_matches_the_run_artifacts(receiver, tmp_path):
     for scenario, more in (
         ("scenarios/raft/leader-crash", "histograms: exponential"),
@@ -110,7 +126,12 @@ def test_exported_telemetry_matches_the_run_artifacts(receiver, tmp_path):
         stored = type(received)()
         for line in (line for directory in directories for line in open(directory / f"{name}.otlp.jsonl")):
             stored.MergeFrom(json_format.ParseDict(to_protobuf_json(json.loads(line)), type(received)()))
-        assert stored.ByteSize() > 0 and (received == stored) is True
+        if name == "metrics":
+            stored, received = (collections.Counter(data_points(request)) for request in (stored, received))
+            assert stored
+        else:
+            assert stored.ByteSize() > 0
+        assert (received == stored) is True
     receiver.answer = ExportTraceServiceResponse(partial_success={"rejected_spans": 1, "error_message": "too old"})
     done = command(*export, "--only", "traces")
     assert done.returncode == 74 and "too old" in done.stderr
