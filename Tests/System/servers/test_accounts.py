@@ -58,6 +58,17 @@ def test_a_client_is_admitted_only_with_the_password(store):
         assert done.returncode == code, done.stdout + done.stderr
 
 
+@pytest.mark.parametrize(("options", "code"), [({"user": "app", "password": PASSWORD}, 0), ({}, 2)])
+def test_zookeeper_admits_only_a_client_with_an_account(options, code):
+    # The digest scheme takes any password as an identity, so there is no wrong one.
+    flags = "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=digest"
+    server = {"environment": {"JAVA_TOOL_OPTIONS": flags}, "client.options": options}
+    settings = [*SHORT, *(f"cluster.server.{key}={json.dumps(value)}" for key, value in server.items())]
+    arguments = [f"--set={setting}" for setting in settings]
+    done = faultline("run", f"{WORKLOADS}/zookeeper.yaml", "--artifacts=none", "--no-diagnosis", *arguments)
+    assert done.returncode == code, done.stdout + done.stderr
+
+
 def test_the_mysql_client_reads_from_a_read_only_server(tmp_path):
     statements = """
         create database test; create table test.faultline (k varchar(64) primary key, v text);
