@@ -4,7 +4,8 @@ import FaultlineSystem
 /// A placeholder for the value of a variable in a scenario.
 ///
 /// `env:NAME` refers to a variable from the environment or from `.env`, and `env2:NAME` to a variable from the
-/// second env file. `env1+2:NAME` is the same, if it uses variables of the first file. If a command line splits the value into words, `env:NAME:3` refers to the third word.
+/// second env file. `env1+2:NAME` is the same, if it uses variables of the first file. If a command line
+/// splits the value into words, `env:NAME:3` refers to the third word.
 struct VariableReference {
   /// A character that temporarily replaces the `${` of a variable reference, so that the reference is unaffected
   /// when the surrounding text is escaped. Source files cannot contain this character.

@@ -14,7 +14,8 @@ class ZooKeeperClient(OptimisticClient):
     def connect(self):
         option = self.options.get
         account = [("digest", f"{option('user')}:{option('password', '')}")] if option("user") else None
-        self.client = KazooClient(f"{self.server}:{self.port(2181)}", timeout=float(option("lease", 2)), auth_data=account)
+        address = f"{self.server}:{self.port(2181)}"
+        self.client = KazooClient(address, timeout=float(option("lease", 2)), auth_data=account)
         self.client.start(timeout=0.5)
 
     def close(self):

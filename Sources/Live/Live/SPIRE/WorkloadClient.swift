@@ -14,7 +14,8 @@ import GRPCCore
 ///     }
 ///
 /// Each stream yields the current state, followed by every update. On failure it yields the error and reconnects,
-/// so callers should keep the last good value, unless the error's code is `permissionDenied`. A stream ends when its consumer stops iterating.
+/// so callers should keep the last good value, unless the error's code is `permissionDenied`. A stream ends
+/// when its consumer stops iterating.
 public final class WorkloadClient: Sendable {
   /// A stream of Workload API updates, interleaved with any errors.
   public typealias Updates<Value> = AsyncStream<Result<Value, LiveError>>
